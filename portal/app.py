@@ -19,6 +19,7 @@ from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
 
 from portal import config, db
+from portal.audit import attesting
 from portal.audit.log import Inconsistent
 from portal.audit.note import NoteError
 from portal.config import ROOT, Settings
@@ -250,7 +251,7 @@ def _safety(settings: Settings, headers: Any, _path: str, _url: str) -> None:
 def make_worker(house: House) -> Worker:
     """The worker that does everything, one after the other."""
     handlers, schedule = _prompt_work(house)
-    return Worker({**handlers, **_long_work(house)}, [*schedule, *_sweeping(house)], endless=_ENDLESS)
+    return Worker({**handlers, **_long_work(house)}, [*schedule, *_unhurried(house)], endless=_ENDLESS)
 
 
 def make_workers(house: House) -> tuple[Worker, Worker]:
@@ -262,7 +263,7 @@ def make_workers(house: House) -> tuple[Worker, Worker]:
     handlers, schedule = _prompt_work(house)
     return (
         Worker(handlers, schedule, endless=_ENDLESS),
-        Worker(_long_work(house), _sweeping(house), endless=_ENDLESS),
+        Worker(_long_work(house), _unhurried(house), endless=_ENDLESS),
     )
 
 
@@ -347,6 +348,16 @@ def _long_work(house: House) -> dict[str, Handler]:
             }
         ),
     }
+
+
+def _unhurried(house: House) -> list[Periodic]:
+    def attest(act: Act, _payload: Mapping[str, Any]) -> None:
+        attesting.attest(act, house.attesters)
+
+    def is_owed(act: Act) -> bool:
+        return bool(db.read(attesting.owed, act, parties=house.attesters))
+
+    return [*_sweeping(house), Periodic("audit.attest", timedelta(hours=1), attest, is_owed)]
 
 
 def _sweeping(house: House) -> list[Periodic]:

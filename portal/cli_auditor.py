@@ -13,7 +13,7 @@ from portal.db import Base
 from portal.kernel.sentence import say
 
 EVIDENCE: Final = (
-    *("log_entry", "log_node", "log_head", "log_checkpoint"),
+    *("log_entry", "log_node", "log_head", "log_checkpoint", "log_attestation"),
     *("campaign", "participation", "seat", "exhibit"),
     *("letter", "revision", "revision_reading", "clause_version", "clause_release"),
     *("works_submission", "works_submitted_row", "works_claim"),

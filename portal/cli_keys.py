@@ -1,4 +1,7 @@
-"""``portal secret`` and ``portal log-key``: keys are changed while people work, old and new side by side."""
+"""``portal secret`` and ``portal log-key``: keys are changed while people work, old and new side by side.
+
+And ``portal attest``, which shows whether the log's witnesses know its key.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from flask import current_app
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import keys, log
+from portal.audit import attesting, keys, log
 from portal.audit.note import NoteError
 from portal.cli import _complain, _require_database, _settings, _tell, group
 from portal.config import SECRET_BEFORE
@@ -119,3 +122,20 @@ def change_log_key() -> None:
     db.run(log.append, system_act(datetime.now(UTC)), log.KEY_CHANGED, made.verifier.key_id.hex(), told)
     _tell(say("The log’s key is now %(key)s. Start all processes anew.", key=made.vkey))
     _tell(say("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
+
+
+@group.command("attest")
+def attest() -> None:
+    """Have the log's witnesses and time-stamp authorities sign its latest checkpoint now."""
+    _require_database()
+    house, act = current_app.extensions["rensho-house"], system_act(datetime.now(UTC))
+    if not house.attesters:
+        _complain(say("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
+        sys.exit(2)
+    db.run(log.sign_checkpoint, act, key=house.log_key)
+    failed = [(name, why) for name, why in attesting.attest(act, house.attesters, at_once=True) if why]
+    for one in db.read(attesting.latest, act):
+        _tell(say("Entries attested by %(name)s: %(size)s", name=one.name, size=one.size))
+    for name, why in failed:
+        _complain(say("%(name)s has not attested the log. %(reason)s", name=name, reason=why))
+    sys.exit(1 if failed else 0)

@@ -18,6 +18,8 @@ ROOT = Path(__file__).resolve().parent.parent
 MEMORY = Path("/dev/shm")  # noqa: S108 - what is made in it is for us alone, which is checked
 SECRET_BEFORE = "secret.before"  # noqa: S105 - a file's name
 LOOPBACK = frozenset({"localhost", "127.0.0.1", "::1"})
+MOST_WITNESSES = 14
+"""Readers of a signed note have to take 16 signatures (C2SP signed-note); two may be the log's own."""
 
 
 class BadSetting(SystemExit):
@@ -31,6 +33,7 @@ class Settings:
     ``base_url`` is the address people use, without a trailing slash. ``trusted_proxies`` is the
     number of proxies whose ``X-Forwarded-For`` entry is believed (0: none). ``tsa_urls`` are RFC 3161
     authorities tried in order. ``mail`` is ``inbox`` (files and a page) or ``smtp://`` / ``smtps://``.
+    ``anchor_urls`` (such authorities) and ``witnesses`` (key and address) attest the log's daily checkpoint.
     ``secret_also``: another secret whose cookies, forms and kept values are good too.
     ``private_providers``: companies' identity providers may stand in private networks.
     The seal's key is in ``seal_p12``, or in the token ``seal_token`` of the PKCS#11 module ``seal_module``
@@ -53,6 +56,8 @@ class Settings:
     mail_from: str = "portal@association.example"
     trusted_proxies: int = 0
     tsa_urls: tuple[str, ...] = ()
+    anchor_urls: tuple[str, ...] = ()
+    witnesses: tuple[tuple[str, str], ...] = ()
     timezone: str = "Asia/Tokyo"
     seal_p12: Path | None = None
     seal_module: Path | None = None
@@ -229,6 +234,28 @@ def _bucket(env: Mapping[str, str]) -> dict[str, str]:
     return {"files_at": at, "files_region": region, "files_key": key, "files_secret": secret}
 
 
+def _is_address(url: str) -> bool:
+    return urlsplit(url).scheme in {"http", "https"} and bool(urlsplit(url).hostname)
+
+
+def _authorities(env: Mapping[str, str], name: str) -> tuple[str, ...]:
+    urls = tuple(env.get(name, "").split())
+    for url in urls:
+        if not _is_address(url):
+            raise BadSetting(f"{name} has “{url}”; it must be addresses like https://tsa.example")
+    return urls
+
+
+def _witnesses(env: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    words = env.get("RENSHO_LOG_WITNESSES", "").split()
+    if len(words) % 2 or len(words) > 2 * MOST_WITNESSES or not all(map(_is_address, words[1::2])):
+        raise BadSetting(
+            f"RENSHO_LOG_WITNESSES must name up to {MOST_WITNESSES} witnesses, each by its key, a space and "
+            "its address: witness.example+1a2b3c4d+BA… https://witness.example"
+        )
+    return tuple(zip(words[::2], words[1::2], strict=True))
+
+
 def _one_of(env: Mapping[str, str], name: str, words: tuple[str, ...]) -> str:
     """One of *words*; the first where nothing is set."""
     text = env.get(name, words[0])
@@ -253,7 +280,7 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
     data_dir = Path(env.get("RENSHO_DATA", str(ROOT / "var"))).resolve()
     data_dir.mkdir(parents=True, exist_ok=True)
     base_url = env.get("RENSHO_BASE_URL", f"http://localhost:{env.get('PORT', '8000')}").rstrip("/")
-    if urlsplit(base_url).scheme not in {"http", "https"} or not urlsplit(base_url).hostname:
+    if not _is_address(base_url):
         raise BadSetting(
             f"RENSHO_BASE_URL is “{base_url}”; it must be like https://portal.association.example"
         )
@@ -268,10 +295,6 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
     p12, module = _file(env, "RENSHO_SEAL_P12"), _file(env, "RENSHO_SEAL_MODULE")
     if p12 and module:
         raise BadSetting("RENSHO_SEAL_P12 and RENSHO_SEAL_MODULE are both set; the seal has one key.")
-    tsa_urls = tuple(env.get("RENSHO_TSA_URLS", "").split())
-    for url in tsa_urls:
-        if urlsplit(url).scheme not in {"http", "https"} or not urlsplit(url).hostname:
-            raise BadSetting(f"RENSHO_TSA_URLS has “{url}”; it must be addresses like https://tsa.example")
     return Settings(
         data_dir=data_dir,
         database_url=env.get("DATABASE_URL", f"sqlite:///{data_dir / 'rensho.db'}"),
@@ -281,7 +304,9 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
         mail=mail,
         mail_from=env.get("RENSHO_MAIL_FROM", "portal@association.example"),
         trusted_proxies=_whole(env, "RENSHO_TRUSTED_PROXIES", 0),
-        tsa_urls=tsa_urls,
+        tsa_urls=_authorities(env, "RENSHO_TSA_URLS"),
+        anchor_urls=_authorities(env, "RENSHO_LOG_ANCHORS"),
+        witnesses=_witnesses(env),
         timezone=timezone,
         seal_p12=p12,
         seal_module=module,

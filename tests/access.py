@@ -29,6 +29,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "api.members": "needs the token of a program, not a session; it reads as an auditor does",
     "api.verify": "anybody may ask whether a file is a letter; limited by address",
     "assets.file": "style sheet and script of every page",
+    "audit.attested": "the log is for everybody to check",
     "audit.bundle": "the log is for everybody to check; entries are commitments that tell nothing",
     "audit.checkpoint": "the log is for everybody to check",
     "audit.entry": "the log is for everybody to check; entries are commitments that tell nothing",

@@ -22,7 +22,7 @@ AT = datetime(2026, 12, 23, tzinfo=UTC)
 
 KEPT = {
     # the log
-    *("log_entry", "log_node", "log_checkpoint", "log_head"),
+    *("log_entry", "log_node", "log_checkpoint", "log_head", "log_attestation"),
     # the votes, and every act in them
     *("round", "roll_entry", "signoff", "countersigning", "countersignature", "reservation"),
     *("amendment", "objection", "correction", "heard_answer", "heard_outcome", "prepared_answer"),

@@ -12,10 +12,11 @@ from __future__ import annotations
 import json
 import re
 import secrets
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, ClassVar, Final
+from functools import partial
+from typing import Any, ClassVar, Final, TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -41,10 +42,12 @@ from portal.kernel.sentence import say
 
 __all__ = [
     "KEY_CHANGED", "MAX_BYTES", "Entry", "Inconsistent", "LogKey", "OpenEntry", "SignedCheckpoint", "append",
-    "check_at_start", "entries", "entry", "latest_checkpoint", "load_or_make_signer", "open_entries",
-    "open_entry", "opening", "opening_at", "person_hash", "position_of", "proof_for", "root",
-    "sign_checkpoint", "size",
+    "check_at_start", "consistency", "entries", "entry", "latest_checkpoint", "load_or_make_signer",
+    "open_entries", "open_entry", "opening", "opening_at", "person_hash", "position_of", "proof_at",
+    "proof_for", "root", "sign_checkpoint", "size",
 ]  # fmt: skip
+
+T = TypeVar("T")
 
 MAX_BYTES: Final = 65_535
 """The longest entry C2SP tlog-tiles can carry."""
@@ -193,13 +196,24 @@ def _nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int
     return nodes
 
 
-def _reader(session: Session) -> merkle.Read:
-    """Reads one stored node at a time: forty queries by primary key at most, for a proof."""
+def _computed(session: Session, compute: Callable[[merkle.Read], T]) -> T:
+    """What *compute* makes of stored nodes, read in one query.
 
-    def read(level: int, place: int) -> bytes:
-        return _nodes(session, [(level, place)])[level, place]
+    Which nodes it needs depends on sizes and places alone, so a run without values finds them out.
+    """
+    wanted: list[tuple[int, int]] = []
 
-    return read
+    def noted(level: int, place: int) -> bytes:
+        wanted.append((level, place))
+        return merkle.EMPTY_ROOT
+
+    compute(noted)
+    nodes = _nodes(session, wanted)
+    return compute(lambda level, place: nodes[level, place])
+
+
+def _root(session: Session, size: int) -> bytes:
+    return _computed(session, partial(merkle.root, size))
 
 
 # --- checkpoints ----------------------------------------------------------------------------------
@@ -221,7 +235,7 @@ def sign_checkpoint(session: Session, act: Act, key: LogKey) -> SignedCheckpoint
     # After a crash between the two writes below, the signature made then is the one for this size.
     text = key.memory.read_text(encoding="utf-8") if remembered and remembered.size == head.size else None
     if text is None:
-        text = key.sign(head.size, merkle.root(head.size, _reader(session)))
+        text = key.sign(head.size, _root(session, head.size))
         # Before the commit, so that no signature is ever out that this file does not know of.
         key.remember(text)
     session.add(LogCheckpoint(size=head.size, text=text, at=act.at))
@@ -287,11 +301,10 @@ def _require_consistent(session: Session, key: LogKey, now: int) -> None:
 
 
 def _begins_with(session: Session, old: Checkpoint, now: int) -> bool:
-    read = _reader(session)
     if old.size == 0:
         return old.root == merkle.EMPTY_ROOT
-    proof = merkle.consistency(old.size, now, read)
-    return merkle.verify_consistency(old.size, now, old.root, merkle.root(now, read), proof)
+    proof = consistency(session, old.size, now)
+    return merkle.verify_consistency(old.size, now, old.root, _root(session, now), proof)
 
 
 # --- reading --------------------------------------------------------------------------------------
@@ -304,7 +317,7 @@ def size(session: Session) -> int:
 
 def root(session: Session) -> bytes:
     """The tree's root over all committed entries, 32 bytes."""
-    return merkle.root(size(session), _reader(session))
+    return _root(session, size(session))
 
 
 def position_of(session: Session, kind: str, subject: str) -> int | None:
@@ -324,9 +337,18 @@ def proof_for(session: Session, kind: str, subject: str, *, vkey: str | None = N
     checkpoint = latest_checkpoint(session) if vkey is None else _latest_by(session, Verifier.parse(vkey))
     if position is None or checkpoint is None or position >= checkpoint.size:
         return None
-    hashes = merkle.inclusion(position, checkpoint.size, _reader(session))
-    row = session.get_one(LogEntry, position)
-    return TlogProof(position, tuple(hashes), checkpoint.text, row.entry)
+    return proof_at(session, position, checkpoint)
+
+
+def proof_at(session: Session, position: int, checkpoint: SignedCheckpoint) -> TlogProof:
+    """The proof of the entry at this place under a *checkpoint* that covers it, with the entry in it."""
+    hashes = _computed(session, partial(merkle.inclusion, position, checkpoint.size))
+    return TlogProof(position, tuple(hashes), checkpoint.text, session.get_one(LogEntry, position).entry)
+
+
+def consistency(session: Session, old: int, new: int) -> Sequence[bytes]:
+    """The proof that the log of *new* entries begins with that of *old* (RFC 6962 §2.1.2); empty for 0."""
+    return _computed(session, partial(merkle.consistency, old, new)) if old else ()
 
 
 def entries(

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from datetime import datetime
+from enum import StrEnum
 from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id, Instant, Json, append_only
+from portal.db import Base, Id, Instant, Json, append_only, choice
 
 
 class LogEntry(Base):
@@ -85,6 +86,30 @@ class LogCheckpoint(Base):
     at: Mapped[datetime] = mapped_column(Instant, comment="when it was signed")
 
 
-for _model in (LogEntry, LogNode, LogCheckpoint):
+class Attested(StrEnum):
+    """How a third party has attested a checkpoint: as a witness, or as a time-stamp authority."""
+
+    cosigned = "cosigned"
+    stamped = "stamped"
+
+
+class LogAttestation(Base):
+    """The word of a third party that it saw a checkpoint."""
+
+    __tablename__ = "log_attestation"
+
+    size: Mapped[int] = mapped_column(
+        sa.ForeignKey("log_checkpoint.size"), primary_key=True, comment="of the checkpoint"
+    )
+    kind: Mapped[Attested] = mapped_column(choice(Attested, "kind"), primary_key=True, comment="how")
+    name: Mapped[str] = mapped_column(sa.Text, primary_key=True, comment="of the witness's key, or a host")
+    evidence: Mapped[bytes] = mapped_column(
+        sa.LargeBinary, comment="a signature line (C2SP tlog-cosignature), or a token (RFC 3161)"
+    )
+    at: Mapped[datetime] = mapped_column(Instant, comment="the time in the evidence")
+    asked_at: Mapped[datetime] = mapped_column(Instant, comment="when it was asked for, by our clock")
+
+
+for _model in (LogEntry, LogNode, LogCheckpoint, LogAttestation):
     append_only(_model.__table__)
 append_only(LogHead.__table__, but=("size",))

@@ -47,9 +47,9 @@ class NoteError(ValueError):
 # --- keys -----------------------------------------------------------------------------------------
 
 
-def key_id(name: str, public_key: bytes) -> bytes:
-    """The four bytes that identify an Ed25519 key of this name: SHA-256(name || LF || 0x01 || key)[:4]."""
-    return sha256(name.encode() + b"\n" + ED25519 + public_key).digest()[:4]
+def key_id(name: str, public_key: bytes, kind: bytes = ED25519) -> bytes:
+    """The four bytes that identify a key of this name: SHA-256(name || LF || signature type || key)[:4]."""
+    return sha256(name.encode() + b"\n" + kind + public_key).digest()[:4]
 
 
 @dataclass(frozen=True)
@@ -63,9 +63,9 @@ class Verifier:
     def parse(cls, vkey: str) -> Verifier:
         """From ``name+hex(key id)+base64(type || key)``. Raises `NoteError`."""
         name, *rest = vkey.strip("\n").split("+", 2)
-        if len(rest) != 2 or not _is_key_name(name):
+        if len(rest) != 2 or not is_key_name(name):
             raise NoteError(say("A verifier key has the form name+key id+key; this text has not."))
-        material = _decode(rest[1])
+        material = from_base64(rest[1])
         if material is None or len(material) != 33 or material[:1] != ED25519:
             raise NoteError(say("The verifier key is not an Ed25519 key."))
         if rest[0] != key_id(name, material[1:]).hex():
@@ -74,7 +74,7 @@ class Verifier:
 
     @property
     def vkey(self) -> str:
-        return f"{self.name}+{self.key_id.hex()}+{_encode(ED25519 + self.public_key)}"
+        return f"{self.name}+{self.key_id.hex()}+{to_base64(ED25519 + self.public_key)}"
 
     @cached_property
     def key_id(self) -> bytes:
@@ -93,7 +93,7 @@ class Signer:
     """A key that signs notes. *seed* is the 32-byte Ed25519 private key (RFC 8032 §5.1.5)."""
 
     def __init__(self, name: str, seed: bytes) -> None:
-        if not _is_key_name(name):
+        if not is_key_name(name):
             raise NoteError(say("A log’s name is not empty and has neither spaces nor a plus sign in it."))
         self._key = Ed25519PrivateKey.from_private_bytes(seed)
         self.verifier = Verifier(name, self._key.public_key().public_bytes_raw())
@@ -111,7 +111,7 @@ class Signer:
     def line(self, text: str) -> str:
         """The key's signature line over *text*, to stand in a note beside others."""
         signature = self.verifier.key_id + self._key.sign(text.encode())
-        return f"— {self.name} {_encode(signature)}\n"
+        return f"— {self.name} {to_base64(signature)}\n"
 
 
 # --- notes ----------------------------------------------------------------------------------------
@@ -123,7 +123,7 @@ def open_note(note: str, verifiers: Sequence[Verifier]) -> str:
     Signatures of other keys are passed over, as the specification demands. Raises `NoteError` if the
     note is malformed, if a known key's signature is wrong, or if none is of a known key.
     """
-    text, lines = _parts(note)
+    text, lines = split_note(note)
     accepted = False
     for name, identifier, signature in lines:
         for verifier in verifiers:
@@ -138,7 +138,7 @@ def open_note(note: str, verifiers: Sequence[Verifier]) -> str:
 
 def line_begins(verifier: Verifier) -> str:
     """How a signature line of this key begins, as far as whole letters of base64 hold nothing but its id."""
-    return f"— {verifier.name} {_encode(verifier.key_id)[:5]}"
+    return f"— {verifier.name} {to_base64(verifier.key_id)[:5]}"
 
 
 def is_signed_by(note: str, verifier: Verifier) -> bool:
@@ -150,8 +150,8 @@ def is_signed_by(note: str, verifier: Verifier) -> bool:
     return True
 
 
-def _parts(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
-    """Text and (name, key id, signature) of each signature line of a well-formed note."""
+def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
+    """Text and (name, key id, signature) of each signature line of a note. Raises `NoteError`."""
     _check_characters(note)
     text, gap, tail = note.rpartition("\n\n")
     if not gap or not tail.endswith("\n"):
@@ -164,8 +164,8 @@ def _parts(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
 
 def _signature_line(line: str) -> tuple[str, bytes, bytes]:
     dash, *rest = line.split(" ")
-    material = _decode(rest[1]) if len(rest) == 2 else None
-    if dash != "—" or material is None or len(material) < 5 or not _is_key_name(rest[0]):
+    material = from_base64(rest[1]) if len(rest) == 2 else None
+    if dash != "—" or material is None or len(material) < 5 or not is_key_name(rest[0]):
         raise NoteError(say("A signature line of the note is malformed."))
     return rest[0], material[:4], material[4:]
 
@@ -184,7 +184,9 @@ class Checkpoint:
 
     def text(self) -> str:
         """The note text that is signed."""
-        return "".join(f"{line}\n" for line in (self.origin, self.size, _encode(self.root), *self.extensions))
+        return "".join(
+            f"{line}\n" for line in (self.origin, self.size, to_base64(self.root), *self.extensions)
+        )
 
     @classmethod
     def parse(cls, text: str) -> Checkpoint:
@@ -193,7 +195,7 @@ class Checkpoint:
         lines = text.split("\n")
         if len(lines) < 4 or lines.pop() or not all(lines):
             raise NoteError(say("A checkpoint has at least three lines, none of them empty."))
-        root = _decode(lines[2])
+        root = from_base64(lines[2])
         if not _DECIMAL.fullmatch(lines[1]):
             raise NoteError(say("The size in the checkpoint is not a number written the plain way."))
         if root is None or len(root) != 32:
@@ -238,9 +240,9 @@ class TlogProof:
         """The proof as a file's text."""
         lines = [_PROOF_HEADER]
         if self.extra is not None:
-            lines.append(f"extra {_encode(self.extra)}")
+            lines.append(f"extra {to_base64(self.extra)}")
         lines.append(f"index {self.index}")
-        lines += [_encode(value) for value in self.hashes]
+        lines += [to_base64(value) for value in self.hashes]
         return "\n".join(lines) + "\n\n" + self.checkpoint
 
     @classmethod
@@ -253,17 +255,17 @@ class TlogProof:
             raise NoteError(say("This is not a proof in the format %(format)s.", format=_PROOF_HEADER))
         extra = None
         if lines and lines[0].startswith("extra "):
-            extra = _decode(lines.pop(0).removeprefix("extra "))
+            extra = from_base64(lines.pop(0).removeprefix("extra "))
             if extra is None:
                 raise NoteError(say("The extra line of the proof is not base64."))
         index = lines.pop(0).removeprefix("index ") if lines and lines[0].startswith("index ") else ""
         if not _DECIMAL.fullmatch(index):
             raise NoteError(say("The proof has no index line, or no plain number in it."))
-        hashes = [_decode(line) for line in lines]
+        hashes = [from_base64(line) for line in lines]
         whole = tuple(value for value in hashes if value is not None and len(value) == 32)
         if len(whole) != len(hashes) or len(hashes) > MAX_HASHES:
             raise NoteError(say("The hashes of the proof are not at most 63 lines of 32 bytes in base64."))
-        _parts(checkpoint)
+        split_note(checkpoint)
         return cls(int(index), whole, checkpoint, extra)
 
     def verify(self, leaf: bytes, verifier: Verifier) -> Checkpoint:
@@ -280,7 +282,8 @@ class TlogProof:
 # --- small parts ----------------------------------------------------------------------------------
 
 
-def _is_key_name(name: str) -> bool:
+def is_key_name(name: str) -> bool:
+    """Whether signed-note lets a key be called so."""
     return bool(name) and "+" not in name and not any(c.isspace() or c < " " for c in name)
 
 
@@ -295,14 +298,15 @@ def _check_characters(text: str) -> None:
         raise NoteError(say("The text is not valid UTF-8.")) from error
 
 
-def _encode(data: bytes) -> str:
+def to_base64(data: bytes) -> str:
+    """*data* in base64 with padding (RFC 4648 §4)."""
     return base64.b64encode(data).decode()
 
 
-def _decode(text: str) -> bytes | None:
+def from_base64(text: str) -> bytes | None:
     """The bytes of canonical base64 (RFC 4648 §4); None for any other writing of the same bytes."""
     try:
         data = base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError):
         return None
-    return data if _encode(data) == text else None
+    return data if to_base64(data) == text else None

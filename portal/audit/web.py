@@ -9,7 +9,9 @@ Specification: https://c2sp.org/tlog-tiles.
 
 from __future__ import annotations
 
+import io
 import re
+import zipfile
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Final
@@ -20,11 +22,10 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import log, merkle
+from portal.audit import attesting, log
 from portal.audit.keys import LogKey
 from portal.audit.log import Entry, OpenEntry, SignedCheckpoint
 from portal.audit.model import LogEntry, LogNode
-from portal.audit.note import TlogProof
 from portal.kernel.act import Act, Permission, system_act
 from portal.kernel.digest import canonical
 from portal.kernel.errors import NotFound
@@ -61,7 +62,7 @@ def index() -> ResponseReturnValue:
     entries, size, checkpoint = db.read(_page, current_act(), before=before)
     return render_template(
         "audit/index.html", entries=entries, size=size, checkpoint=checkpoint, key=_key(), page=PAGE,
-        whole=current_act().may(Permission.log_read),
+        whole=current_act().may(Permission.log_read), attested=db.read(attesting.latest, _reader()),
     )  # fmt: skip
 
 
@@ -130,12 +131,20 @@ def _proof(session: Session, act: Act, *, position: int) -> str:
         raise NotFound
     if signed is None or position >= signed.size:
         raise NotFound(say("No checkpoint covers this entry yet. Try again in an hour at the latest."))
+    return log.proof_at(session, position, signed).text()
 
-    def read(level: int, place: int) -> bytes:
-        return session.get_one(LogNode, (level, place)).hash
 
-    hashes = merkle.inclusion(position, signed.size, read)
-    return TlogProof(position, tuple(hashes), signed.text, found.data).text()
+@public(bp, "/log/attested/<int:position>")
+def attested(position: int) -> ResponseReturnValue:
+    """What witnesses and time-stamp authorities have signed over an entry, as a ZIP file."""
+    files = db.read(attesting.evidence_of, _reader(), position=_in_range(position))
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as archive:
+        for name, data in files.items():
+            archive.writestr(name, data)
+    response = Response(packed.getvalue(), mimetype="application/zip")
+    response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.attested.zip")
+    return response
 
 
 def _latest() -> SignedCheckpoint:

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
+from urllib.parse import urlsplit
 
+from portal.audit import attesting
 from portal.audit.keys import LogKey, load_or_make_signer, settled_origin
 from portal.config import Settings
 from portal.files.opening import open_files
@@ -21,6 +24,8 @@ class House:
     sealer: Sealer
     files: FileStore
     passing: FileStore
+    attesters: tuple[attesting.Attester, ...] = ()
+    """Who is shown the log's daily checkpoint."""
 
     def seal_facts(self) -> dict[str, object]:
         """The record's ``seal``: whose certificate, and whether it is self-made."""
@@ -39,7 +44,7 @@ def open_house(settings: Settings) -> House:
     """Load the keys, making those that an installation may make itself.
 
     Raises `portal.letters.seal.BadSealKey` where the seal's key cannot be used, and
-    `portal.audit.note.NoteError` where the log's key or name cannot be.
+    `portal.audit.note.NoteError` where the log's key or name, or a witness's key, cannot be.
     """
     keys = settings.keys_dir
     keys.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -52,7 +57,18 @@ def open_house(settings: Settings) -> House:
         sealer=_sealer(settings),
         files=open_files(settings, settings.files_dir),
         passing=open_files(settings, settings.passing_dir),
+        attesters=(
+            *(attesting.witness(key, url) for key, url in settings.witnesses),
+            *(_anchor(url) for url in settings.anchor_urls),
+        ),
     )
+
+
+def _anchor(url: str) -> attesting.Attester:
+    from portal.letters.stamping import stamp  # loads pyHanko, which a start does not need
+
+    # Named by its host alone: the name is public, and the rest of the address may be an account's secret.
+    return attesting.anchor(urlsplit(url).hostname or "", partial(stamp, url))
 
 
 def _sealer(settings: Settings) -> Sealer:

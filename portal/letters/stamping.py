@@ -10,6 +10,7 @@ import asyncio
 import hashlib
 import logging
 from collections.abc import Iterator, Sequence
+from datetime import datetime
 from typing import Any, Final
 
 from asn1crypto import cms, tsp
@@ -19,6 +20,8 @@ from pyhanko.sign.timestamps.api import TimeStamper
 from pyhanko.sign.validation.generic_cms import validate_sig_integrity
 
 from portal import outward
+from portal.kernel.errors import Refused
+from portal.kernel.sentence import say
 from portal.letters import asn1
 
 asn1.ready()
@@ -105,3 +108,12 @@ def those_that_answer(urls: Sequence[str], seconds: float = SECONDS) -> Iterator
             log.warning("passed over a time-stamp authority: %s", error)
             continue
         yield authority
+
+
+def stamp(url: str, data: bytes) -> tuple[bytes, datetime]:
+    """The token (DER) of the authority at *url* over *data*, and the time in it. Raises `Refused`."""
+    try:
+        token = asyncio.run(Authority(url).async_timestamp(hashlib.sha256(data).digest(), "sha256"))
+    except NoTimestamp as error:
+        raise Refused(say("No usable answer came (%(reason)s).", reason=error.__cause__)) from error
+    return token.dump(), token["content"]["encap_content_info"]["content"].parsed["gen_time"].native

@@ -1,4 +1,4 @@
-"""The log stands alone: its tests need its four tables and no other room's."""
+"""The log stands alone: its tests need its own tables and no other room's."""
 
 from pathlib import Path
 
@@ -8,7 +8,10 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit import model
 
-TABLES = [getattr(model, name).__table__ for name in ("LogEntry", "LogNode", "LogHead", "LogCheckpoint")]
+TABLES = [
+    getattr(model, name).__table__
+    for name in ("LogEntry", "LogNode", "LogHead", "LogCheckpoint", "LogAttestation")
+]
 
 
 @pytest.fixture(scope="session")

@@ -13,9 +13,12 @@ from playwright.sync_api import Browser, BrowserContext
 
 from portal import db
 from portal.app import create_app
+from portal.audit import attesting
 from portal.config import Settings
+from portal.kernel.act import system_act
 from portal.notifications import mailer
 from portal.rehearsal import demo
+from tests.audit.witness import Witness
 from tests.running import free_port, running_portal
 from tests.signed_in import begin
 from tests.whole.afterwards import finish
@@ -108,6 +111,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
             1
         ) as apart:  # a browser's event loop may run in this thread; sealing needs its own
             apart.submit(finish, app).result()
+        _witnessed(app)
     own = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
     try:
         with running_portal(folder, demo=demonstrates, port=port, **own) as running:
@@ -118,6 +122,11 @@ def site(state: str, folder: Path) -> Iterator[Site]:
         db.use(None)
         mailer.configure(None)
         database.dispose()
+
+
+def _witnessed(app: Flask) -> None:
+    with Witness(app.extensions["rensho-log-key"].vkey) as one:
+        attesting.attest(system_act(datetime.now(UTC)), [attesting.witness(one.vkey, one.url)])
 
 
 _SEATS = """

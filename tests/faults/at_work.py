@@ -16,7 +16,7 @@ from flask import Flask
 
 from deploy.loopback import Topology
 from portal import db
-from portal.audit import log, merkle, recheck
+from portal.audit import log, recheck
 from portal.audit.note import open_checkpoint
 from portal.kernel.act import new_id, system_act
 from portal.kernel.errors import Busy
@@ -230,10 +230,9 @@ def count(app: Flask, coalition: Coalition, work: Work) -> Count:
 def _faults(session: sa.orm.Session, _act: object, *, house: House, work: Work) -> list[str]:
     """What is wrong with the log; and checkpoints that somebody read and that it does not continue."""
     found = [str(one) for one in recheck.check(session, house.log_key).problems]
-    read = log._reader(session)
     size = log.size(session)
     for text in work.checkpoints:
         point = open_checkpoint(text, house.log_key.verifier)
-        if point.size > size or merkle.root(point.size, read) != point.root:
+        if point.size > size or log._root(session, point.size) != point.root:
             found.append(f"the checkpoint over {point.size} entries is of another log")
     return found

@@ -22,11 +22,13 @@ from tests.whole.rows import insert
 
 
 @contextmanager
-def small_app(folder: Path, template: Path) -> Iterator[Flask]:
+def small_app(folder: Path, template: Path, **settings) -> Iterator[Flask]:
     """An application whose database (a copy of *template*) is in use; every page it gives is proofed."""
     shutil.copyfile(template, folder / "rensho.db")
     app = create_app(
-        Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40)
+        Settings(
+            data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40, **settings
+        )
     )
     app.testing = True
     app.test_client_class = ProofingClient

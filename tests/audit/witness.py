@@ -1,0 +1,76 @@
+"""A witness on the loopback, by the words of C2SP tlog-witness and tlog-cosignature."""
+
+import threading
+import time
+from base64 import b64decode, b64encode
+from hashlib import sha256
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PrivateKey
+
+from portal.audit import merkle
+from portal.audit.note import NoteError, Verifier, open_checkpoint
+
+
+class Witness:
+    """Begin with ``with``. ``ahead``: seconds by which its clock is; ``instead``: status and body of every answer."""
+
+    def __init__(self, log_vkey, name="witness.example/w1", kind=4):
+        self.knows, self.name, self.kind = Verifier.parse(log_vkey), name, kind
+        self.key = (Ed25519PrivateKey if kind == 4 else MLDSA44PrivateKey).generate()
+        public = bytes([kind]) + self.key.public_key().public_bytes_raw()
+        self.key_id = sha256(f"{name}\n".encode() + public).digest()[:4]
+        self.vkey = f"{name}+{self.key_id.hex()}+{b64encode(public).decode()}"
+        self.size, self.root, self.ahead, self.instead = 0, b"", 0, None
+
+    def __enter__(self):
+        outer = self
+
+        class Answer(BaseHTTPRequestHandler):
+            def do_POST(self):
+                assert self.path == "/add-checkpoint"
+                asked = self.rfile.read(int(self.headers["Content-Length"])).decode()
+                status, body = outer.instead or outer.add(asked)
+                self.send_response(status)
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+            def log_message(self, *_):
+                pass
+
+        self.server = HTTPServer(("127.0.0.1", 0), Answer)
+        self.url = f"http://127.0.0.1:{self.server.server_port}"
+        threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.server.shutdown()
+        self.server.server_close()
+
+    def add(self, asked):
+        head, note = asked.split("\n\n", 1)
+        old, *lines = head.split("\n")
+        try:
+            point = open_checkpoint(note, self.knows)
+        except NoteError:
+            return 403, ""
+        if old != f"old {self.size}":
+            return 409, f"{self.size}\n"
+        proof = [b64decode(line) for line in lines]
+        if (self.size or proof) and not merkle.verify_consistency(
+            self.size, point.size, self.root, point.root, proof
+        ):
+            return 422, ""
+        self.size, self.root = point.size, point.root
+        return 200, f"— unknown.example {b64encode(bytes(76)).decode()}\n{self.line(point)}"
+
+    def line(self, point):
+        now = int(time.time() + self.ahead)
+        message = f"cosignature/v1\ntime {now}\n{point.text()}".encode()
+        if self.kind == 6:
+            message = b"subtree/v1\n\0%c%b%b%c%b%b%b" % (
+                len(self.name), self.name.encode(), now.to_bytes(8), len(point.origin), point.origin.encode(),
+                point.size.to_bytes(16), point.root,
+            )  # fmt: skip
+        return f"— {self.name} {b64encode(self.key_id + now.to_bytes(8) + self.key.sign(message)).decode()}\n"

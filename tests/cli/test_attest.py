@@ -1,0 +1,61 @@
+"""From the settings to a stranger's check: the log before a witness and a time-stamp authority."""
+
+import io
+import subprocess
+import zipfile
+
+import pytest
+
+from portal import db
+from portal.audit import log
+from tests.audit.test_web import write
+from tests.audit.witness import Witness
+from tests.conftest import make_act
+from tests.letters.authorities import Authorities
+from tests.whole.small import small_app
+
+
+@pytest.fixture
+def attested(tmp_path, sqlite_template, monkeypatch):
+    monkeypatch.setattr("portal.cli_keys._require_database", lambda: None)  # its tables are from the models
+    (tmp_path / "keys").mkdir()
+    key = log.load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
+    with Witness(key.vkey) as witness, Authorities() as authorities:
+        (tmp_path / "authority.pem").write_text(authorities.pem())
+        parties = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}
+        with small_app(tmp_path, sqlite_template, **parties) as app:
+            db.run(write, make_act(), count=3)
+            yield app, witness
+
+
+def test_the_worker_has_the_log_attested_and_openssl_agrees(attested, tmp_path):
+    app, witness = attested
+    client = app.test_client()
+    assert client.get("/log/attested/1").status_code == 404
+    app.extensions["rensho-worker"]().run_once()
+    page = client.get("/log").text
+    assert all(words in page for words in (witness.name, "Time-stamp authority", "/log/attested/2"))
+    zipfile.ZipFile(io.BytesIO(client.get("/log/attested/1").data)).extractall(tmp_path)
+
+    def openssl():
+        command = (
+            "openssl ts -verify -data checkpoint -token_in -in checkpoint.1.tst -CAfile ../authority.pem"
+        )
+        return subprocess.run(
+            command.split(), cwd=tmp_path / "3", capture_output=True, text=True, check=False
+        )
+
+    assert "Verification: OK" in openssl().stdout
+    (tmp_path / "3" / "checkpoint").write_text("another")
+    assert openssl().returncode
+
+
+def test_the_command_says_who_has_attested_and_who_has_not(attested):
+    app, witness = attested
+    witness.instead = 404, ""
+    done = app.test_cli_runner().invoke(args=["portal", "attest"])
+    assert done.exit_code == 1
+    assert "attested by 127.0.0.1: 3" in done.output
+    assert f"{witness.name} has not attested" in done.output
+    witness.instead = None
+    assert app.test_cli_runner().invoke(args=["portal", "attest"]).exit_code == 0
