@@ -131,8 +131,8 @@ asvs: $(VENV)/.dev ## what of OWASP ASVS 5.0, levels 1 and 2, is shown, document
 	@$(BIN)/python -m tests.asvs "$(ASVS)"
 
 .PHONY: soak
-soak: $(VENV)/.dev $(CATALOGUES) ## the long campaigns in full
-	@RENSHO_SOAK=yes $(BIN)/python -m pytest -m "slow or hypothesis" --timeout=3600 $(ARGS)
+soak: $(VENV)/.dev $(CATALOGUES) ## every test, the long campaigns in full: many hours [ARGS="tests/letters"]
+	@RENSHO_SOAK=yes $(BIN)/python -m pytest --timeout=3600 $(ARGS)
 
 LOCK := uv pip compile -q --upgrade --universal --python-version 3.11 --generate-hashes --no-emit-index-url --custom-compile-command 'make lock'
 .PHONY: lock

@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
@@ -36,6 +37,7 @@ from portal.notifications import delivery, mailer
 from portal.operations import web as operations
 from portal.operations.watching import Watched, note_route
 from portal.signoffs.readiness import SealFacts
+from portal.signoffs.witnessing import checkpoint_for
 from portal.web import requests, responses, shell
 from portal.web.cookies import SessionCookie
 from portal.web.sent import SentRequest
@@ -158,7 +160,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     app.extensions["rensho-house"] = house
     app.extensions["rensho-log-key"] = house.log_key
     app.extensions["rensho-passing"] = house.passing
-    mailer.configure(delivery.mailer_for(settings, _reader))
+    mailer.configure(_mailer(house))
     _hand_down(app)
     app.extensions["rensho-seal"] = partial(_seal, house)
     try:
@@ -217,6 +219,11 @@ def create_app(settings: Settings | None = None) -> Flask:
     )
     app.wsgi_app = Watched(app.wsgi_app, trusts=settings.trusted_proxies > 0, measures=measures)  # type: ignore[method-assign]
     return app
+
+
+def _mailer(house: House) -> mailer.Mailer:
+    later = {"signoffs/receipt": partial(checkpoint_for, house.log_key)}
+    return replace(delivery.mailer_for(house.settings, _reader), later=later)
 
 
 def _hand_down(app: Flask) -> None:

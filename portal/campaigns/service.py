@@ -26,13 +26,14 @@ from portal.kernel import folding
 from portal.kernel.act import Act, Permission, Role, new_id, require
 from portal.kernel.digest import digest_bytes, digest_of
 from portal.kernel.errors import Conflict, Invalid, NotFound, Problem
-from portal.kernel.sentence import say
+from portal.kernel.sentence import Sentence, say
 from portal.kernel.states import move
 from portal.members import service as members
 from portal.members.naming import OrderRule
 from portal.notifications import outbox
 
 __all__ = [
+    "STAGE_WORDS",
     "CampaignView",
     "Participant",
     "Stage",
@@ -56,6 +57,14 @@ __all__ = [
 ]
 
 Text = Mapping[str, str]
+
+STAGE_WORDS: dict[Stage, Sentence] = {
+    Stage.outreach: say("quiet outreach"),
+    Stage.letter: say("coalition letter"),
+    Stage.regulator: say("regulator"),
+    Stage.litigation: say("litigation"),
+    Stage.settlement: say("licensing or settlement"),
+}
 
 
 @dataclass(frozen=True)

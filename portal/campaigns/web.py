@@ -15,6 +15,7 @@ from wtforms.widgets import CheckboxInput, ListWidget
 from portal import db
 from portal.campaigns import service
 from portal.campaigns.model import STAGES, ParticipationState, Stage
+from portal.campaigns.service import STAGE_WORDS
 from portal.kernel.act import Permission
 from portal.kernel.errors import Invalid, NotFound, Problem
 from portal.kernel.sentence import Sentence, say, say_n
@@ -45,13 +46,6 @@ def _title() -> dict[str, Any]:
     return {"campaign_title": campaign_title}
 
 
-STAGE_WORDS: dict[Stage, Sentence] = {
-    Stage.outreach: say("quiet outreach"),
-    Stage.letter: say("coalition letter"),
-    Stage.regulator: say("regulator"),
-    Stage.litigation: say("litigation"),
-    Stage.settlement: say("licensing or settlement"),
-}
 PARTICIPATION_WORDS: dict[ParticipationState, tuple[Sentence, str]] = {
     ParticipationState.invited: (say("asked"), "wait"),
     ParticipationState.joined: (say("takes part"), "good"),

@@ -9,15 +9,16 @@ from datetime import datetime
 
 from sqlalchemy.orm import Session
 
-from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.service import CampaignView, Participant
 from portal.correspondence import service as correspondence
 from portal.desk import overview
 from portal.drafting import service as drafting
 from portal.kernel.act import Act, Permission, require
-from portal.kernel.sentence import Sentence, say, say_n
+from portal.kernel.sentence import say
+from portal.letters import chronicle
 from portal.letters import service as letters
+from portal.letters.chronicle import Happening
 from portal.members import service as members
 from portal.signoffs import counting
 from portal.signoffs import service as signoffs
@@ -39,14 +40,6 @@ class CategoryLine:
     @property
     def parts(self) -> tuple[int, int, int, int]:
         return self.approved, self.other, self.unanswered, self.out
-
-
-@dataclass(frozen=True)
-class Happening:
-    """Something that happened to the campaign."""
-
-    at: datetime
-    what: Sentence
 
 
 @dataclass(frozen=True)
@@ -86,7 +79,7 @@ def gather(session: Session, act: Act, campaign_id: str) -> Figures:
     asked = campaigns.participants(session, campaign_id)
     registry = {one.member_id: one for one in members.roll_members(session, [one.member_id for one in asked])}
     bases = Counter(registry[one.member_id].country for one in asked if one.state == "joined")
-    reached = _reached(session, act, campaign)
+    reached = chronicle.reached(session, act, campaign)
     return Figures(
         campaign=campaign,
         letter=letter,
@@ -132,17 +125,6 @@ def _categories(
     return tuple(sorted(lines, key=lambda line: (-sum(line.parts), line.category)))
 
 
-def _moves(session: Session, act: Act, campaign_id: str) -> list[tuple[datetime, str]]:
-    """When the campaign was taken to which stage, from the log, in order of time."""
-    found = log.entries(session, act, kind="campaigns:stage:moved", subject=campaign_id, limit=50)
-    return [(one.at, str(one.content["payload"]["to"])) for one in reversed(found) if one.content]
-
-
-def _reached(session: Session, act: Act, campaign: CampaignView) -> dict[str, datetime]:
-    first = {"outreach": campaign.created_at}
-    return first | {stage: at for at, stage in _moves(session, act, campaign.id)}
-
-
 # --- what happened ----------------------------------------------------------------------------------
 
 
@@ -153,43 +135,13 @@ def _happenings(
     asked: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
 ) -> tuple[Happening, ...]:
-    found = [Happening(campaign.created_at, say("Campaign set up"))]
-    found += [
-        Happening(at, say_n("%(n)s member asked", "%(n)s members asked", n))
-        for at, n in Counter(one.invited_at for one in asked).items()
-    ]
-    for letter in drafting.letters_of(session, act, campaign_id=campaign.id):
-        found += [
-            Happening(one.published_at, say("Revision %(n)s published", n=one.number))
-            for one in letter.revisions
-        ]
-    for round_ in rounds:
-        found += _of_round(round_)
+    found = chronicle.happenings(session, act, campaign, asked, rounds)
     for issue in letters.issues_of_campaign(session, campaign.id):
         found += _of_issue(issue)
     today = act.at.date()  # only the answers are looked at, not which deadline has passed
     for one in correspondence.correspondence(session, act, campaign_id=campaign.id, today=today).issues:
         found += _of_correspondence(one)
     return tuple(sorted(found, key=lambda one: one.at))
-
-
-_CLOSED: Mapping[str, Sentence] = {
-    "carried": say("Vote %(n)s closed: the quorum was reached"),
-    "lapsed": say("Vote %(n)s closed: the quorum was not reached"),
-    "cancelled": say("Vote %(n)s cancelled"),
-}
-
-
-def _of_round(round_: signoffs.RoundView) -> Iterator[Happening]:
-    yield Happening(round_.opened_at, say("Vote %(n)s opened", n=round_.number))
-    if round_.closed_at:
-        closed = _CLOSED[round_.state.value]
-        yield Happening(round_.closed_at, say(closed.msgid, n=round_.number))
-    part = round_.countersigning
-    if part and part.signatures:
-        last = max(one.at for one in part.signatures)
-        n = len(part.signatures)
-        yield Happening(last, say_n("Countersigned by %(n)s officer", "Countersigned by %(n)s officers", n))
 
 
 def _of_issue(issue: letters.IssueView) -> Iterator[Happening]:

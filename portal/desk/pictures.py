@@ -8,10 +8,11 @@ from datetime import datetime
 from babel.dates import format_skeleton
 from flask_babel import gettext, ngettext
 
-from portal.campaigns.web import STAGE_WORDS
-from portal.desk.figures import CategoryLine, Figures, Happening, Vote
+from portal.campaigns.service import STAGE_WORDS
+from portal.desk.figures import CategoryLine, Figures, Vote
 from portal.kernel.dates import locale_of, localised, write_day
 from portal.kernel.sentence import Sentence
+from portal.letters.chronicle import Happening
 from portal.paper import charts, charts_map, charts_time
 from portal.paper.charts import Meter, Stack
 from portal.paper.charts_time import Approvals, Event, Rung, Words

@@ -6,7 +6,7 @@ from flask import make_response, render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.campaigns.web import STAGE_WORDS
+from portal.campaigns.service import STAGE_WORDS
 from portal.desk import finding
 from portal.desk.blueprint import bp
 from portal.kernel.act import Permission

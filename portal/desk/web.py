@@ -13,7 +13,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.campaigns.web import STAGE_WORDS, AnswerForm
+from portal.campaigns.service import STAGE_WORDS
+from portal.campaigns.web import AnswerForm
 from portal.desk import board_page, calendars, merging_page, overview, pictures, searching, tables  # noqa: F401 - its pages register themselves
 from portal.desk import figures as gathered
 from portal.desk import today as days

@@ -77,6 +77,8 @@ LIMITS: Final[Mapping[str, tuple[Count, ...]]] = {
     "oidc": (Count("oidc", ("site",), 30, longest=_MINUTE),),
     # POST /verify and /api/v1/verify: each may take seconds of work.
     "verify": (Count("verify", ("corner",), 60),),
+    # GET /verify with a reference that is not published: they are counted up, so they can be tried in turn.
+    "reference": (Count("reference", ("corner",), 120, longest=_MINUTE),),
     # /api/v1 with a token that is none; see "link".
     "api-token": (Count("api-token", ("site",), 20, longest=_MINUTE),),
 }

@@ -7,7 +7,7 @@ Rules and use cases decide *what* is to be said; only the edge (page, mail, PDF,
 from __future__ import annotations
 
 import gettext
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
@@ -84,6 +84,10 @@ class Sentence:
         }
         # Without places there is nothing to fill in, and a "100 %" in the text must stay as it is.
         return text % values if values else text
+
+    def in_each(self, languages: Iterable[str]) -> dict[str, str]:
+        """The text by language, as records keep it."""
+        return {language: self.render(language) for language in languages}
 
     def __str__(self) -> str:
         return self.render(SOURCE)

@@ -88,7 +88,7 @@ def _collect(
     paths: dict[str, Fetch] = {}
     rehearsal = False
     for view in issue.editions:
-        if service.may_read(session, act, view.edition):
+        if service.may_read(session, act, issue_id, view.edition):
             _found, projection = service.edition(session, act, issue_id=issue_id, name=view.edition)
             rehearsal = bool(projection["rehearsal"])
             paths |= _edition(house, view, projection, issue)
@@ -102,7 +102,7 @@ def _for_staff(session: Session, act: Act, issue: IssueView, house: House) -> di
     record = service.full_record_of(session, act, issue.id)
     paths: dict[str, Fetch] = {"association/record.full.json": partial(_json, record)}
     paths["association/certificate.pdf"] = partial(_certificate, house, record)
-    paths |= _receipts(session, act, issue)
+    paths |= _receipts(session, act, issue, house)
     return paths | _exhibits(evidence.exhibits(session, issue.campaign_id), house, "association/exhibits")
 
 
@@ -161,15 +161,16 @@ def _checking(session: Session, issue: IssueView, house: House) -> dict[str, Fet
     return {f"checking/{name}": partial(text.encode) for name, text in texts.items()}
 
 
-def _receipts(session: Session, act: Act, issue: IssueView) -> dict[str, Fetch]:
-    """The standing sign-off of every member of the round; numbered, with the name as far as it is ASCII."""
+def _receipts(session: Session, act: Act, issue: IssueView, house: House) -> dict[str, Fetch]:
+    """Every standing sign-off of the round with its log proof; numbered, and named as far as ASCII goes."""
     found: dict[str, Fetch] = {}
     standing = signoffs.standing(session, issue.round_id, act.at)
     for number, line in enumerate(signoffs.roll(session, issue.round_id), start=1):
         if (signoff := standing.get(line.member_id)) is None:
             continue
         name = bundle.safe_name(f"{number:03d}-{line.names.get('en', '')}")
-        document = signoffs.receipt(session, act, signoff_id=signoff.id).document
+        proof = signoffs.proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
+        document = proof or signoffs.receipt(session, act, signoff_id=signoff.id).document
         found[f"association/receipts/{name}.json"] = partial(_json, document)
     return found
 

@@ -6,12 +6,12 @@ of the letter embeds it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, time
 from typing import Any
 
 from portal.kernel.digest import canonical, digest_of
-from portal.letters.certificate_pictures import pictures
+from portal.letters.certificate_pictures import pictures, printable
 from portal.letters.layout_frame import (
     WIDTH,
     Furniture,
@@ -24,6 +24,7 @@ from portal.letters.layout_frame import (
 from portal.letters.layout_members import countersignatures
 from portal.letters.layout_words import REHEARSAL_STAMP, both, counted, dated, instant, word
 from portal.letters.record import commitment
+from portal.paper.breaking import fitted
 from portal.paper.flow import Block, draw, paginate
 from portal.paper.pictures import Image
 from portal.paper.sheet import BLACK, GREY, Sheet, sans, serif
@@ -31,6 +32,9 @@ from portal.paper.tables import Cell, Column, Look, Row, Table
 from portal.paper.tags import About
 
 _TALLY = ("roll", "approved", "declined", "abstained", "unanswered")
+_WIDTHS, _GUTTER, _SIZE = (26.0, 140.0, WIDTH - 166.0), 7.0, 7.8
+"""Of the table of answers, in points: a digest has room on one line."""
+_LINES = 14
 
 
 def certificate_pdf(record: Mapping[str, Any], images: Iterable[Image] = ()) -> bytes:
@@ -72,8 +76,7 @@ def _blocks(letter: Printed) -> Iterator[Block]:
     others = letter.record.get("others") or {}
     if others:
         yield heading(both("others", languages), main, level=2)
-        for names in others.values():
-            yield small("   ".join(dict.fromkeys(names.values())), main, size=9, after=1)
+        yield _others(letter, others)
     yield from countersignatures(letter)
     yield heading(both("digests", languages), main, level=2, bookmark=word("digests", main))
     yield _digests(letter)
@@ -122,28 +125,55 @@ def _verdict(letter: Printed, verdict: str) -> str:
 
 
 def _signoffs(letter: Printed) -> Table:
-    """No., company in both scripts, how it may be named, digest of the sign-off's evidence."""
-    languages, style = letter.languages, sans(letter.main)
+    """Those who approved: each company in both scripts with how it may be named, and its evidence."""
+    languages = letter.languages
     rows: list[Row] = []
     for one in letter.record["signatories"]["named"]:
-        names = "\n".join(dict.fromkeys(one["names"].values()))
-        consent = both(f"consent_{one['consent']}", languages, "\n")
+        lines = [*dict.fromkeys(one["names"].values())]
         if one.get("recorded"):
-            names += "\n" + both(f"recorded_{one['recorded']}", languages, "\n")
-        row: Row = [
-            str(one["position"]),
-            Cell(names, one.get("language") or letter.main),
-            consent,
-            one["signoff"],
-        ]
-        rows.append(row)
-    heads = ["number", "name", "consent", "evidence_digest"]
-    widths = [34.0, 158.0, 84.0, WIDTH - 276.0]
+            lines.append(both(f"recorded_{one['recorded']}", languages, "\n"))
+        consent = word("consent", letter.main), word(f"consent_{one['consent']}", letter.main)
+        company = Cell("\n".join(lines), one.get("language") or letter.main)
+        evidence = [*_answers(letter).get(one["member"], {}).get("evidence", ()), consent]
+        rows += _answer(letter, str(one["position"]), company, evidence, one["signoff"])
+    return _table(letter, rows)
+
+
+def _others(letter: Printed, others: Mapping[str, Mapping[str, str]]) -> Table:
+    """The rest of the roll, with what each answered; a record that does not say so has the names alone."""
+    answers = _answers(letter)
+    rows: list[Row] = []
+    for member, names in others.items():
+        company = printable("\n".join(dict.fromkeys(names.values())))
+        if member in answers:
+            rows += _answer(letter, "", company, answers[member]["evidence"], answers[member]["digest"])
+        else:
+            rows.append(["", company, both("no_standing_answer", letter.languages) if answers else ""])
+    return _table(letter, rows)
+
+
+def _answers(letter: Printed) -> Mapping[str, Mapping[str, Any]]:
+    found: Mapping[str, Mapping[str, Any]] = (letter.record.get("counted") or {}).get("answers", {})
+    return found
+
+
+def _answer(
+    letter: Printed, number: str, company: str | Cell, evidence: Iterable[Sequence[str]], digest: str
+) -> Iterator[Row]:
+    """One row; several where a long reason would make it higher than a page has room for."""
+    said = (word("pair", letter.main, name=name, value=" ".join(value.split())) for name, value in evidence)
+    style, room = sans(letter.main), _WIDTHS[-1] - _GUTTER
+    lines = [*(line for one in said for line in fitted(printable(one), style, _SIZE, room)), digest]
+    for start in range(0, len(lines), _LINES):
+        yield [*(("", "") if start else (number, company)), "\n".join(lines[start : start + _LINES])]
+
+
+def _table(letter: Printed, rows: Sequence[Row]) -> Table:
     columns = [
-        Column(both(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK)
-        for head, width in zip(heads, widths, strict=True)
+        Column(both(head, letter.languages, "\n"), width, "left", GREY if head == "number" else BLACK)
+        for head, width in zip(("number", "name", "answer_evidence"), _WIDTHS, strict=True)
     ]
-    look = Look(style, serif(letter.main, bold=True), size=8, leading=10.6, pad=2.0, gutter=7)
+    look = Look(sans(letter.main), serif(letter.main, bold=True), _SIZE, leading=10.2, pad=3, gutter=_GUTTER)
     return Table(columns, rows, look, before=2, after=8)
 
 

@@ -1,4 +1,4 @@
-"""The pictures of a certificate: quorum, participation, approvals over time, works by kind and year. Pure.
+"""The pictures of a certificate: the vote, the works and their territories, the campaign's course. Pure.
 
 They are those of the portal's pages, drawn from what the full record says was counted; each is a figure
 whose text alternative has its numbers.
@@ -12,11 +12,13 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from portal.kernel.categories import category_words
-from portal.letters.layout_frame import WIDTH, Printed, heading
-from portal.letters.layout_words import both, kind, short_day, word
-from portal.paper import charts, charts_time, drawn
+from portal.kernel.dates import locale_of
+from portal.letters.layout_frame import WIDTH, Printed, heading, small
+from portal.letters.layout_members import both_texts
+from portal.letters.layout_words import both, kind, short_day, western, word
+from portal.paper import charts, charts_map, charts_time, drawn
 from portal.paper.charts import Meter, Stack
-from portal.paper.charts_time import Approvals, Words
+from portal.paper.charts_time import Approvals, Event, Rung, Words
 from portal.paper.flow import Block
 from portal.paper.fonts import unprintable
 from portal.paper.picture import Picture, Said
@@ -36,25 +38,31 @@ def pictures(letter: Printed) -> Iterator[Block]:
         ("picture_categories", "categories", _categories),
         ("picture_approvals", "approvals", _approvals),
         ("picture_works", "works", _works),
+        ("picture_territories", "territories", _territories),
+        ("picture_stages", "stages", _stages),
+        ("picture_timeline", "timeline", _timeline),
     )
     style = sans(letter.main)
     for name, part, draw in given:
-        if found[part]:
-            yield heading(both(name, letter.languages), letter.main, level=3)
-        for rows in _on_pages(part, found[part]):
+        if not found.get(part):
+            continue
+        yield heading(both(name, letter.languages), letter.main, level=3)
+        if part == "territories":
+            for language in letter.languages:
+                yield small(
+                    word("territories_key", language, n=found[part]["worldwide"]), language, keep=True
+                )
+        for rows in _on_pages(part, found[part]) if part in _MOST else [found[part]]:
             picture = draw(letter, {**found, part: rows}, name)
             yield drawn.block(picture, style, WIDTH, language=letter.main)
 
 
-_MOST: Final = {"conditions": 8, "categories": 16, "works": 9}
+_MOST: Final = {"conditions": 8, "categories": 16, "works": 9, "timeline": 10}
 """How many rows one picture has at most: a picture is not cut, so it has to be lower than a page."""
 
 
 def _on_pages(part: str, rows: Sequence[Mapping[str, Any]]) -> Iterator[Sequence[Mapping[str, Any]]]:
     """The rows in as many pictures as it takes; those of a kind of work stay together."""
-    if part == "approvals":
-        yield from [rows] if rows else []
-        return
     names = list(dict.fromkeys(row.get("kind", number) for number, row in enumerate(rows)))
     for start in range(0, len(names), _MOST[part]):
         chosen = set(names[start : start + _MOST[part]])
@@ -65,7 +73,7 @@ def _said(letter: Printed, name: str, description: str) -> Said:
     return Said(name, word(name, letter.main), description)
 
 
-def _printable(text: str) -> str:
+def printable(text: str) -> str:
     """The text with a question mark for what no typeface has: typed long ago, it must not stop the page."""
     if not unprintable(text, "sans"):
         return text
@@ -75,7 +83,7 @@ def _printable(text: str) -> str:
 def _quorum(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
     given = [
         Meter(
-            _printable(" / ".join(text for _, text in letter.said(one["sentence"]))),
+            printable(" / ".join(text for _, text in letter.said(one["sentence"]))),
             one["have"], one["need"], one["have"], f"{one['have']} / {one['need']}", one["depth"],
         )
         for one in found["conditions"]
@@ -113,7 +121,7 @@ def _categories(letter: Printed, found: Mapping[str, Any], name: str) -> Picture
         for row in rows
     )
     stacks = [
-        Stack(_printable(_category(letter, row["category"])), tuple(row[part] for part in _PARTS))
+        Stack(printable(_category(letter, row["category"])), tuple(row[part] for part in _PARTS))
         for row in rows
     ]
     return charts.stacked(stacks, said=_said(letter, name, words), names=names, width=_WIDE)
@@ -167,3 +175,38 @@ def _works(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
     said = _said(letter, name, "; ".join(words))
     unknown = both("year_unknown", letter.languages)
     return charts.years(counts, said=said, unknown=unknown, width=_WIDE)
+
+
+def _territories(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+    works, members = found["territories"]["works"], found["territories"]["members"]
+    called = locale_of(letter.main).territories
+    words = "; ".join(
+        word(
+            "territory",
+            letter.main,
+            name=called.get(code, code),
+            works=works.get(code, 0),
+            members=members.get(code, 0),
+        )
+        for code in sorted({*works, *members})
+    )
+    return charts_map.territories(works, members, said=_said(letter, name, words))
+
+
+def _day(letter: Printed, at: str | None) -> str:
+    return western(datetime.fromisoformat(at).date(), letter.main) if at else ""
+
+
+def _stages(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+    rungs = [Rung(one["words"][letter.main], _day(letter, one["at"]), one["here"]) for one in found["stages"]]
+    words = "; ".join(f"{one.when}: {one.label}" for one in rungs if one.when)
+    return charts_time.ladder(rungs, said=_said(letter, name, words), width=_WIDE)
+
+
+def _timeline(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+    events = [
+        Event(datetime.fromisoformat(one["at"]), _day(letter, one["at"]), both_texts(letter, one["words"]))
+        for one in found["timeline"]
+    ]
+    words = "; ".join(f"{one.when}: {one.text}" for one in events)
+    return charts_time.timeline(events, said=_said(letter, name, words), width=_WIDE)

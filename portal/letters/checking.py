@@ -72,6 +72,8 @@ class Checked:
         """The verdict for a terminal."""
         marks = {"passed": "ok ", "failed": "NO ", "not_possible": " - "}
         yield self.verdict.sentence.render(language)
+        if self.entry and (later := self.entry.successor):
+            yield say("See %(reference)s, which has taken its place.", reference=later).render(language)
         facts = self.verdict.facts
         for key in ("reference", "edition", "date", "total", "sha256", "signer", "signed_at", "reason"):
             if facts.get(key) is not None:
@@ -93,6 +95,7 @@ class Checked:
             "finding": self.verdict.finding.value,
             "sentence": self.verdict.sentence.render(language),
             "facts": dict(self.verdict.facts),
+            "superseded_by": self.entry.successor if self.entry else None,
             "archival_copy": self.entry.copy.number if self.entry and self.entry.copy else None,
             "withdrawn_since": self.withdrawn.as_json() if self.entry else None,
             "steps": [
@@ -117,20 +120,31 @@ def system_act_now() -> Act:
     return system_act(datetime.now(UTC))
 
 
-def throttle(session: Session, act: Act) -> None:
+def throttle(session: Session, act: Act, limit: str = "verify") -> None:
     """Count one check of this corner of the network. Raises `TooMany`."""
-    enter(session, act, limits=limits("verify", act))
+    enter(session, act, limits=limits(limit, act))
 
 
-def count_check(act: Act) -> None:
+def count_check(act: Act, limit: str = "verify") -> None:
     """Count one check, as `throttle` does, where that can be written down. Raises `TooMany`.
 
     A database that takes nothing (its disk is full) is no reason to tell nobody whether a letter is genuine.
     """
     try:
-        db.run(throttle, act)
+        db.run(throttle, act, limit)
     except DBAPIError:
         logging.getLogger(__name__).exception("a check is not counted")
+
+
+def look_up(act: Act, reference: str) -> RegisterEntry | None:
+    """What a reference alone tells (`service.by_reference`). Raises `TooMany`.
+
+    A published letter is everybody's, and may be in the news; trying other numbers is counted.
+    """
+    entry = db.read(lambda session, _act: service.by_reference(session, reference), act)
+    if entry is None or not entry.is_published:
+        count_check(act, "reference")
+    return entry
 
 
 def check_upload(data: bytes, *, house: House) -> Checked:

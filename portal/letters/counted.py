@@ -1,4 +1,4 @@
-"""What a round counted, for the full record: conditions, categories, approvals over time, works by year.
+"""What a round counted, for the full record: conditions, answers, works, and the way there.
 
 The certificate draws its pictures from it. No projection has it: when somebody answered, and how a
 category of two members stands, is nobody's business outside the association.
@@ -13,13 +13,17 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns import service as campaigns
 from portal.kernel.act import Act
+from portal.kernel.sentence import say
+from portal.letters import chronicle
 from portal.letters.record import ScheduledWork
-from portal.signoffs import counting
+from portal.signoffs import counting, receipt_words
 from portal.signoffs import service as signoffs
 from portal.signoffs.amended import AmendmentView
 from portal.signoffs.quorum import Condition
 from portal.signoffs.values import Frozen, RollLine, SignoffView
+from portal.works.figures import of_submissions
 
 
 def counted(
@@ -32,15 +36,56 @@ def counted(
     """
     round_ = signoffs.round_by_id(session, frozen.round_id)
     conditions = frozen.verdict.conditions
+    stand = counting.standing(session, frozen.round_id, act.at)
     return {
         "opened_at": _instant(round_.opened_at),
         "deadline": _instant(round_.deadline),
         "needed": next((one.need for one in conditions if one.kind in {"count", "share"}), None),
         "conditions": conditions_of(conditions, languages),
-        "categories": categories_of(frozen.roll, counting.standing(session, frozen.round_id, act.at)),
+        "categories": categories_of(frozen.roll, stand),
         "approvals": approvals_of(counting.course(session, frozen.round_id, act.at)),
         "works": works_of(listed),
         "amendments": amendments_of(round_.amendments),
+        "answers": {member: answer_of(one, languages[0]) for member, one in stand.items()},
+        "territories": _territories(session, frozen),
+        **_course(session, act, frozen.campaign_id, languages),
+    }
+
+
+def answer_of(one: SignoffView, language: str) -> dict[str, Any]:
+    """A standing answer: its ``digest``, and its ``evidence`` as its receipt says it, in pairs of words."""
+    receipt = {"act": one.act}
+    lines = [*receipt_words.placed(receipt, language), *receipt_words.verified(receipt, language)]
+    if one.reservation is not None:
+        lifted = one.reservation.lifted_at is not None
+        lines.append((say("Reservation, lifted") if lifted else say("Reservation"), one.reservation.text))
+    if one.act["reason"]:
+        lines.append((say("Reason"), one.act["reason"]))
+    return {"digest": one.digest, "evidence": [[name.render(language), value] for name, value in lines]}
+
+
+def _territories(session: Session, frozen: Frozen) -> dict[str, Any]:
+    """Of the signatories, by ISO 3166-1 code: ``works`` claimed there, ``members`` based there."""
+    found = of_submissions(session, [one.submission_id for one in frozen.signoffs if one.submission_id])
+    signed = {one.member_id for one in frozen.signoffs}
+    based = Counter(line.country for line in frozen.roll if line.country and line.member_id in signed)
+    return {"works": dict(found.territories), "worldwide": found.worldwide, "members": dict(based)}
+
+
+def _course(session: Session, act: Act, campaign_id: str, languages: Sequence[str]) -> dict[str, Any]:
+    """The campaign's ``stages`` (``at`` null: not reached) and ``timeline``, with ``words`` by language."""
+    campaign = campaigns.get(session, act, campaign_id)
+    reached = {stage: _instant(at) for stage, at in chronicle.reached(session, act, campaign).items()}
+    rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
+    happened = chronicle.happenings(
+        session, act, campaign, campaigns.participants(session, campaign_id), rounds
+    )
+    return {
+        "stages": [
+            {"words": words.in_each(languages), "at": reached.get(stage), "here": stage == campaign.stage}
+            for stage, words in campaigns.STAGE_WORDS.items()
+        ],
+        "timeline": [{"words": one.what.in_each(languages), "at": _instant(one.at)} for one in happened],
     }
 
 
@@ -50,7 +95,7 @@ def conditions_of(
     """Each condition with ``have``, ``need``, ``met``, its sentence; its parts follow, one ``depth`` more."""
     found = []
     for one in conditions:
-        sentence = {language: one.sentence.render(language) for language in languages}
+        sentence = one.sentence.in_each(languages)
         found.append(
             {"sentence": sentence, "have": one.have, "need": one.need, "met": one.met, "depth": depth}
         )

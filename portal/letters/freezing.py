@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal.kernel.act import Act
 from portal.kernel.errors import Conflict
-from portal.kernel.sentence import Sentence, say
+from portal.kernel.sentence import say
 from portal.letters import record as records
 from portal.letters.counted import counted
 from portal.letters.house import House
@@ -116,11 +116,11 @@ def _letter(act: Act, frozen: Frozen, reference: str | None, house: House) -> re
         sections=document.as_json()["sections"],
         quorum={
             "rule": dict(frozen.rule),
-            "sentence": _texts(frozen.rule_sentence, languages),
+            "sentence": frozen.rule_sentence.in_each(languages),
             "verdict": "reached" if frozen.verdict.reached else "not_reached",
             "tally": frozen.tally.as_json(),
         },
-        order={"rule": frame["order"], "sentence": _texts(order, languages)},
+        order={"rule": frame["order"], "sentence": order.in_each(languages)},
         mandate=dict(frozen.mandate),
         log=house.log_facts(),
         seal=house.seal_facts(),
@@ -147,10 +147,6 @@ def _letter(act: Act, frozen: Frozen, reference: str | None, house: House) -> re
         paper=frame.get("paper") or "a4",
         annexed=frame.get("translation") == "annex",
     )
-
-
-def _texts(sentence: Sentence, languages: tuple[str, ...]) -> dict[str, str]:
-    return {language: sentence.render(language) for language in languages}
 
 
 def refuse_hidden_names(full: Mapping[str, Any]) -> None:

@@ -6,12 +6,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
+from portal.letters.hiding import name_in
 from portal.letters.layout_frame import WIDTH, Printed, heading, paragraph, small, within
 from portal.letters.layout_words import both, counted, instant, kind, word
 from portal.letters.schedule import BETWEEN, ScheduleRow
 from portal.paper.flow import Block, Drawing, NewPage
 from portal.paper.sheet import BLACK, GREY, HAIR, Sheet, sans, serif
-from portal.paper.tables import Column, Group, Look, Row, Table
+from portal.paper.tables import Cell, Column, Group, Look, Row, Table
 
 # Above this many rows the schedule is read aloud page by page and not cell by cell: a structure
 # element for every cell would make the file several times larger than the words in it.
@@ -82,11 +83,21 @@ def _table(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
         if width
     ]
     rows: list[Row | Group] = []
+    foreign = _with_own_forms(letter)
     for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owned)
-        rows.append(Group(_owners(letter, english, japanese), _count(letter, len(group))))
-        rows += [_row(letter, work, identified=identified) for work in group]
+        spoken = {foreign[name]["language"] if name in foreign else "" for name in english}
+        own = spoken.pop() if len(spoken) == 1 else ""
+        names = [name_in(foreign[name]["names"], own) for name in english] if own else japanese
+        rows.append(Group(_owners(letter, english, names), _count(letter, len(group)), own))
+        rows += [_row(letter, work, own, identified=identified) for work in group]
     return Table(columns, rows, _look(letter, "cells" if len(works) <= _TAGGED_ROWS else "page"))
+
+
+def _with_own_forms(letter: Printed) -> dict[str, Mapping[str, Any]]:
+    """Members in whose language shared characters have other forms than in Japanese, by English name."""
+    named = letter.record["signatories"]["named"] if letter.record["layout"] >= 4 else ()
+    return {name_in(one["names"], "en"): one for one in named if one.get("language") in {"zh", "ko"}}
 
 
 def _owners(letter: Printed, english: Sequence[str], japanese: Sequence[str]) -> str:
@@ -100,10 +111,12 @@ def _count(letter: Printed, n: int) -> str:
     return both(key, letter.languages, " / ", n=counted(n))
 
 
-def _row(letter: Printed, work: ScheduleRow, *, identified: bool) -> list[str]:
+def _row(letter: Printed, work: ScheduleRow, own: str, *, identified: bool) -> Row:
+    """A work; its title is in its owner's *own* language, unless it is given as the Japanese one."""
     others = dict.fromkeys(title for title in (work.title_ja, work.title_en) if title and title != work.title)
     year = "" if work.year is None else str(work.year)
-    row = [str(work.number), work.title, " / ".join(others), kind(work.kind, letter.main), year]
+    title = Cell(work.title, own) if own and work.title != work.title_ja else work.title
+    row: Row = [str(work.number), title, " / ".join(others), kind(work.kind, letter.main), year]
     return [*row, BETWEEN.join(work.identifiers)] if identified else row
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -15,6 +15,8 @@ from portal.paper.tables import Cell, Column, Group, Look, Row, Table
 
 _MANY = 60
 """Above so many names, more than two pages of them, they are set in the type of the schedule."""
+_ONE_COLUMN = 24
+"""Above so many members with one name each, they stand in two columns."""
 _ONE_PAGE = 6
 """So many officers fit on one page, and stand together."""
 _STAMP = 62.0
@@ -81,7 +83,24 @@ def _table(letter: Printed, named: list[Mapping[str, Any]]) -> Table:
     look = Look(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
     if len(named) > _MANY:
         look = replace(look, size=8.2, leading=10.6, pad=1.7)
+    if letter.record["layout"] >= 4 and all(len(set(one["names"].values())) == 1 for one in named):
+        across = 2 if len(named) > _ONE_COLUMN else 1
+        name = Column(both("name", languages), WIDTH / across - columns[0].width)
+        columns, rows = [columns[0], name] * across, list(_side_by_side(rows, across))
     return Table(columns, rows, look, before=10, after=4)
+
+
+def _side_by_side(rows: Iterable[Row | Group], across: int) -> Iterator[Row | Group]:
+    """Number and name alone, of so many members in a line; a category begins a new one."""
+    line: list[str | Cell] = []
+    for row in (*rows, None):
+        if line and (row is None or isinstance(row, Group) or len(line) == 2 * across):
+            yield [*line, "", ""][: 2 * across]
+            line = []
+        if isinstance(row, Group):
+            yield row
+        elif row is not None:
+            line += row[:2]
 
 
 def _capital(text: str) -> str:

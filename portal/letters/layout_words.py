@@ -245,6 +245,21 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "picture_quorum_line": {"en": "quorum", "ja": "定足数"},
     "picture_deadline": {"en": "deadline", "ja": "期限"},
     "picture_works": {"en": "Scheduled works by kind and year", "ja": "一覧の著作物の種別と年"},
+    "picture_territories": {"en": "Territories", "ja": "地域"},
+    "territories_key": {
+        "en": "A number says for how many works rights are claimed there; a ring, that signatories are based"
+        " there. Claimed worldwide: {n}.",
+        "ja": "数字はその地域で権利を主張する著作物の数、円は連署会員の所在地を示します。全世界：{n}件。",
+    },
+    "territory": {
+        "en": "{name}: works {works}, members {members}",
+        "ja": "{name}：著作物{works}、会員{members}",
+    },
+    "picture_stages": {"en": "Stages of the campaign", "ja": "案件の段階"},
+    "picture_timeline": {"en": "Timeline (UTC)", "ja": "経過（協定世界時）"},
+    "answer_evidence": {"en": "Answer and its evidence", "ja": "回答とその証跡"},
+    "no_standing_answer": {"en": "No answer to this text", "ja": "この本文への回答なし"},
+    "pair": {"en": "{name}: {value}", "ja": "{name}：{value}"},
     "year_unknown": {"en": "year not known", "ja": "年不明"},
     "others": {
         "en": "On the roll, without an approval that counts",

@@ -57,11 +57,12 @@ class Issue(Base):
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), comment="the carried round")
     reference: Mapped[str] = mapped_column(sa.String(40), comment="as printed, e.g. FCA-2026-0001")
     state: Mapped[IssueState] = mapped_column(choice(IssueState, "issue_state"))
+    # Both may have megabytes, and most who ask for a letter want its state: read when they are used.
     record: Mapped[Any] = mapped_column(
-        Json, comment="the full record, with its salt; never leaves the association", info=KEPT
+        Json, comment="the full record, with its salt; never leaves the association", info=KEPT, deferred=True
     )
     works: Mapped[Any] = mapped_column(
-        Json, comment="the schedule's rows with owners and listing consents, as frozen"
+        Json, comment="the schedule's rows with owners and listing consents, as frozen", deferred=True
     )
     reserved_at: Mapped[datetime] = mapped_column(Instant)
     reserved_by: Mapped[str | None] = mapped_column(
@@ -72,6 +73,9 @@ class Issue(Base):
     ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="when superseded or withdrawn")
     end_reason: Mapped[str | None] = mapped_column(
         sa.Text, comment="why, in staff's words; shown to whoever verifies"
+    )
+    successor: Mapped[str | None] = mapped_column(
+        sa.String(40), comment="reference of the letter that has taken its place"
     )
 
     # Indexes rather than constraints, so that a test can take each out and see that it is missed.
@@ -102,7 +106,9 @@ class Edition(Base):
 
 
 append_only(LetterNumber.__table__, but=("last",))
-append_only(Issue.__table__, but=("state", "sealed_at", "published_at", "ended_at", "end_reason"))
+append_only(
+    Issue.__table__, but=("state", "sealed_at", "published_at", "ended_at", "end_reason", "successor")
+)
 append_only(Edition.__table__)
 
 

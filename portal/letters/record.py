@@ -24,8 +24,11 @@ from portal.letters.schedule import ScheduleRow, write_schedule
 from portal.signoffs import coalition
 
 FORMAT: Final = "rensho/letter/1"
-LAYOUT: Final = 3
-"""How new records are laid out; older ones are laid out as they were."""
+LAYOUT: Final = 4
+"""How new records are laid out; older ones are laid out as they were.
+
+4: members with one name each have no column for a second; Chinese and Korean forms in the schedule too.
+"""
 OLDEST: Final = 3
 """The first layout that letters are kept in (docs/decisions/0022)."""
 

@@ -84,6 +84,8 @@ class IssueView:
     published_at: datetime | None
     end_reason: str | None
     editions: tuple[EditionView, ...]
+    successor: str | None = None
+    """The reference of the letter that has superseded it."""
 
 
 @dataclass(frozen=True)
@@ -101,6 +103,8 @@ class RegisterEntry:
     withdrawn: Withdrawn
     copy: CopyView | None = None
     """Which archival copy the file is; None: it is the original."""
+    successor: str | None = None
+    """The reference of the letter that has superseded it."""
 
 
 @dataclass(frozen=True)
@@ -131,31 +135,54 @@ class PublicLetterPage:
 def publish(session: Session, act: Act, *, issue_id: str) -> IssueView:
     """Put the public edition on the public page."""
     require(act, Permission.letter_publish)
-    return _step(session, act, issue_id, IssueState.published, "published", "")
+    return _step(session, act, issue_id, IssueState.published)
 
 
-def withdraw(session: Session, act: Act, *, issue_id: str, reason: str) -> IssueView:
-    """Say in the register that the letter no longer stands, and why; nothing is erased."""
+def withdraw(session: Session, act: Act, *, issue_id: str, reason: str, successor: str = "") -> IssueView:
+    """Say in the register that the letter no longer stands, and why; nothing is erased.
+
+    With a *successor*, one of its `successors`, it is superseded by that letter. Raises `Conflict`.
+    """
     require(act, Permission.letter_withdraw, about=about_of(issue_id))
     if not reason.strip():
         raise Conflict(say("Say why the letter is withdrawn; whoever checks it will read this."))
-    return _step(session, act, issue_id, IssueState.withdrawn, "withdrawn", reason.strip())
+    if not successor:
+        return _step(session, act, issue_id, IssueState.withdrawn, reason.strip())
+    if successor not in successors(session, act, issue_id=issue_id):
+        raise Conflict(say("Only a later letter of this campaign that still stands can take its place."))
+    return _step(session, act, issue_id, IssueState.superseded, reason.strip(), successor)
 
 
-def _step(session: Session, act: Act, issue_id: str, new: IssueState, verb: str, reason: str) -> IssueView:
+def successors(session: Session, act: Act, *, issue_id: str) -> tuple[str, ...]:
+    """The references of the letters that could take its place: later ones of the campaign that stand."""
+    require(act, Permission.letter_withdraw, to_look=True)
+    old = session.get(Issue, issue_id)
+    if old is None:
+        raise NotFound
+    later = sa.select(Issue.reference).where(
+        Issue.campaign_id == old.campaign_id,
+        Issue.reserved_at > old.reserved_at,
+        Issue.state.in_((IssueState.sealed, IssueState.published)),
+    )
+    return tuple(session.scalars(later.order_by(Issue.reserved_at)))
+
+
+def _step(
+    session: Session, act: Act, issue_id: str, new: IssueState, reason: str = "", successor: str | None = None
+) -> IssueView:
     issue = db.lock(session, Issue, issue_id)
     what = say("The letter %(reference)s", reference=issue.reference)
     issue.state = move(TRANSITIONS, issue.state, new, what)
     if new == IssueState.published:
         issue.published_at = act.at
     else:
-        issue.ended_at, issue.end_reason = act.at, reason
+        issue.ended_at, issue.end_reason, issue.successor = act.at, reason, successor
     log.append(
         session,
         act,
-        f"letters:letter:{verb}",
+        f"letters:letter:{new.value}",
         issue.id,
-        {"reference": issue.reference},
+        {"reference": issue.reference, **({"successor": successor} if successor else {})},
     )
     session.flush()
     return view_of(session, issue)
@@ -220,14 +247,14 @@ def full_record_of(session: Session, act: Act, issue_id: str) -> Mapping[str, An
 def edition(session: Session, act: Act, *, issue_id: str, name: str) -> tuple[EditionView, Mapping[str, Any]]:
     """A registered edition and its projection, for whoever may have it.
 
-    Staff have both; members on the roll have the public one, and the addressee edition where the
-    association allows it.
+    Staff have both; members on the roll have the public one, and those that signed the addressee edition
+    where the association allows it.
     """
     row = session.get(Issue, issue_id)
     if row is None:
         raise NotFound
     _require_reader(session, act, row)
-    if not may_read(session, act, name):
+    if not may_read(session, act, issue_id, name):
         raise NotFound
     found = session.get(Edition, (issue_id, name))
     if found is None:
@@ -235,11 +262,17 @@ def edition(session: Session, act: Act, *, issue_id: str, name: str) -> tuple[Ed
     return _edition_view(found, latest_copies(session, issue_id).get(name)), found.projection
 
 
-def may_read(session: Session, act: Act, name: str) -> bool:
-    """Whether the seat may have this edition."""
+def may_read(session: Session, act: Act, issue_id: str, name: str) -> bool:
+    """Whether the seat may have this edition of an issue that it sees.
+
+    The addressee's names companies that want no publicity: it is not for one that stayed out itself.
+    """
     if act.is_staff or name == "public":
         return True
-    return bool(members.association(session).settings.get("members_get_addressee_edition"))
+    if not members.association(session).settings.get("members_get_addressee_edition"):
+        return False
+    signed = session.get_one(Issue, issue_id).record["signatories"]["named"]
+    return any(one["member"] == act.member_id for one in signed)
 
 
 def register_lookup(session: Session, digest: str) -> RegisterEntry | None:
@@ -280,6 +313,7 @@ def _register_entry(session: Session, row: Issue, found: Edition) -> RegisterEnt
     return RegisterEntry(
         row.id, row.reference, found.edition, row.state.value, row.end_reason, found.projection,
         found.projection["date"], row.published_at is not None, of_edition(session, row, found.edition),
+        successor=row.successor,
     )  # fmt: skip
 
 
@@ -376,5 +410,6 @@ def view_of(session: Session, row: Issue) -> IssueView:
         sealed_at=row.sealed_at,
         published_at=row.published_at,
         end_reason=row.end_reason,
+        successor=row.successor,
         editions=tuple(_edition_view(found, copies.get(found.edition)) for found in editions),
     )

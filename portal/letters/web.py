@@ -9,7 +9,7 @@ from flask import Response, redirect, render_template, request, send_file, url_f
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, FileRequired
-from wtforms import StringField, TextAreaField
+from wtforms import SelectField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length
 
 from portal import db
@@ -52,6 +52,7 @@ class WithdrawForm(ProofForm):
             Length(max=2000),
         ],
     )
+    successor = SelectField(_l("The letter that takes its place"), default="", validate_choice=False)
 
 
 class VerifyForm(Form):
@@ -123,9 +124,11 @@ def show(issue_id: str) -> ResponseReturnValue:
 def _show(issue_id: str, form: WithdrawForm, problems: tuple[Problem, ...] = ()) -> str:
     act = current_act()
     issue = db.read(service.issue, act, issue_id)
-    editions = [edition for edition in issue.editions if db.read(service.may_read, act, edition.edition)]
+    editions = [one for one in issue.editions if db.read(service.may_read, act, issue_id, one.edition)]
     sealing = db.read(lambda s, _a: errands.by_key(s, issuing.seal_key(issue_id)), act)
     gone, holds = db.read(withdrawals.departures, act, issue_id=issue_id) if act.is_staff else ((), True)
+    if act.may(Permission.letter_withdraw) and (later := db.read(service.successors, act, issue_id=issue_id)):
+        form.successor.choices = [("", _l("No other letter")), *((one, one) for one in later)]
     return render_template(
         "letters/show.html", issue=issue, editions=editions, withdraw=form, problems=problems, gone=gone,
         holds=holds,
@@ -149,16 +152,23 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
     if not form.validate_on_submit():
         return _show(issue_id, form), 422
     try:
-        issue = db.run(service.withdraw, form.prove(), issue_id=issue_id, reason=form.reason.data)
+        issue = db.run(
+            service.withdraw,
+            form.prove(),
+            issue_id=issue_id,
+            reason=form.reason.data,
+            successor=form.successor.data or "",
+        )
     except NotFound:
         raise
     except Invalid as error:
         return _show(issue_id, form, keep_problems(form, error)), 422
     except Refused as error:
         return _show(issue_id, form, (Problem("", error.sentence),)), error.status
-    return done(
-        say("%(reference)s is withdrawn.", reference=issue.reference), "letters.show", issue_id=issue_id
-    )
+    said = say("%(reference)s is withdrawn.", reference=issue.reference)
+    if issue.successor:
+        said = say("This letter was superseded by a later one.")
+    return done(said, "letters.show", issue_id=issue_id)
 
 
 @route(bp, "/issues/<issue_id>/<edition>/<kind>", Permission.issue_read)
@@ -236,7 +246,7 @@ def verify() -> ResponseReturnValue:
         checking.count_check(act)
         checked = checking.check_upload(form.file.data.read(), house=house())
     reference = (lookup.reference.data or "").strip().upper()
-    entry = db.read(lambda s, _a: service.by_reference(s, reference), current_act()) if reference else None
+    entry = checking.look_up(current_act(), reference) if reference else None
     return render_template(
         "letters/verify.html", form=form, lookup=lookup, checked=checked, reference=reference, entry=entry
     ), 422 if form.errors else 200
@@ -245,7 +255,7 @@ def verify() -> ResponseReturnValue:
 @public(bp, "/verify/<reference>")
 def verify_reference(reference: str) -> ResponseReturnValue:
     """Where the QR code of a letter leads."""
-    entry = db.read(lambda s, _a: service.by_reference(s, reference), current_act())
+    entry = checking.look_up(current_act(), reference)
     page = render_template(
         "letters/verify.html", form=VerifyForm(), lookup=ReferenceForm(data={"reference": reference}),
         checked=None, reference=reference, entry=entry,

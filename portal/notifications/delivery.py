@@ -121,6 +121,8 @@ def written(
 
 def _composed(due: _Due, at: datetime, mail: Mailer) -> EmailMessage:
     values = {**due.context, **(mail.decrypt(due.secret) if due.secret else {})}
+    if due.template in mail.later:
+        values |= mail.later[due.template](values)
     subject, text = written(due.template, due.language, values, mail, mail.reader(due.recipient))
     ascii_only = due.recipient.isascii() and mail.sender.isascii()
     message = EmailMessage(policy=headers.ASCII if ascii_only else headers.UTF8)

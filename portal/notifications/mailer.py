@@ -9,7 +9,7 @@ import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from email.message import EmailMessage
-from typing import Protocol
+from typing import Any, Protocol
 
 from cryptography.fernet import InvalidToken
 
@@ -59,6 +59,8 @@ class Mailer:
     secret_key: Secrets = field(repr=False)
     timezone: str = "Asia/Tokyo"
     reader: Callable[[str], Reader] = _anybody
+    later: Mapping[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = field(default_factory=dict)
+    """By template, what adds values to a message's own that exist only after its act was committed."""
 
     @property
     def domain(self) -> str:

@@ -9,6 +9,7 @@ from typing import Final
 
 from portal.paper.flow import Drawing
 from portal.paper.fonts import Family
+from portal.paper.outline import traced
 from portal.paper.picture import Box, Dot, Label, Line, Picture, Point, Shape
 from portal.paper.sheet import BLACK, GREY, Colour, Sheet
 
@@ -57,6 +58,12 @@ PAINTS: Final[Mapping[str, Paint]] = {
     "point": Paint(_INK),
     "ring": Paint(None, _INK, 2.0),
     "empty": Paint(_WHITE, GREY, 1.75),
+    "land": Paint((0.91, 0.91, 0.92)),
+    "land-1": Paint((0.78, 0.84, 0.93), _WHITE, 1.5),
+    "land-2": Paint((0.66, 0.75, 0.89), _WHITE, 1.5),
+    "land-3": Paint((0.52, 0.65, 0.85), _WHITE, 1.5),
+    "based": Paint(None, _AMBER, 3.0),
+    "figure-wide": Paint(BLACK),
 }
 """Opaque colours only: every picture reads in black and white as well."""
 
@@ -96,6 +103,8 @@ class _Pen:
     scale: float
 
     def draw(self, shape: Shape) -> None:
+        if shape.look == "figure-narrow":  # a map's labels for phones
+            return
         paint = PAINTS[shape.look]
         if isinstance(shape, Label):
             self._label(shape, paint)
@@ -107,7 +116,7 @@ class _Pen:
         elif isinstance(shape, Line):
             self._path(" ".join(self._run(part, closed=shape.closed) for part in shape.parts), paint)
         else:
-            raise TypeError("a map is drawn on screens only")
+            self._path(traced(shape.data, (self.scale, 0, 0, -self.scale, self.left, self.top)), paint)
 
     def _at(self, point: Point) -> tuple[str, str]:
         x, y = point

@@ -53,3 +53,12 @@ def filled(style: Family, text: str, size: float, x: float, y: float, degrees: f
             run.face.outline(glyph.gid, TransformPen(pen, turned))
             left += glyph.advance
     return " ".join([*pen.codes, "f"])
+
+
+def traced(data: str, matrix: tuple[float, float, float, float, float, float]) -> str:
+    """The path operators of SVG path *data*, placed on the page by an affine *matrix*."""
+    from fontTools.svgLib.path import parse_path  # brings an XML parser along, which a letter does not need
+
+    pen = _Operators()
+    parse_path(data, TransformPen(pen, matrix))
+    return " ".join(pen.codes)

@@ -7,7 +7,7 @@ have 100,000 rows.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from portal.paper.breaking import fitted
 from portal.paper.fonts import Family, family
@@ -39,6 +39,8 @@ class Group:
 
     title: str
     note: str = ""
+    language: str = ""
+    """Of the title, where that is not the table's (see `Cell`)."""
 
 
 Row = Sequence[str | Cell]
@@ -87,7 +89,7 @@ class Table:
         for number, row in enumerate(self.rows):
             if isinstance(row, Group):
                 owner = number
-                laid = [self._wrap(row.title, self._span() - self._note_width(row), self.look.head_style)]
+                laid = [self._wrap(row.title, self._span() - self._note_width(row), self._style(row))]
             else:
                 laid = [self._cell(cell, column) for cell, column in zip(row, self.columns, strict=True)]
             self._laid.append(laid)
@@ -134,9 +136,13 @@ class Table:
 
     def _group_height(self, group: Group) -> float:
         title = self._wrap(
-            self._again_title(group), self._span() - self._note_width(group), self.look.head_style
+            self._again_title(group), self._span() - self._note_width(group), self._style(group)
         )
         return len(title) * self.look.leading + self.look.pad * 4
+
+    def _style(self, group: Group) -> Family:
+        own = self.look.head_style
+        return family(own.style, group.language) if group.language else own
 
     def _again_title(self, group: Group) -> str:
         return f"{group.title}  {self.look.continued}".rstrip()
@@ -191,8 +197,8 @@ class Table:
         if group is not None:
             room = self._span() - self._note_width(group)
             with sheet.artifact("Pagination"):
-                title = self._wrap(self._again_title(group), room, self.look.head_style)
-                self._draw_group(sheet, x, y, title, "")
+                title = self._wrap(self._again_title(group), room, self._style(group))
+                self._draw_group(sheet, x, y, title, replace(group, note=""))
             y -= self._group_height(group)
             rules.append(_line(x, y, right, 0.25, HAIR))
         rows = range(start, end)
@@ -238,10 +244,10 @@ class Table:
             if not isinstance(row, Group):
                 self._draw_row(sheet, x, y, row, laid, node)
             elif node is None:
-                self._draw_group(sheet, x, y, laid[0], row.note)
+                self._draw_group(sheet, x, y, laid[0], row)
             else:
                 with sheet.marked(node.add("TH", scope="Row", columns=len(self.columns))):
-                    self._draw_group(sheet, x, y, laid[0], row.note)
+                    self._draw_group(sheet, x, y, laid[0], row)
             y -= self._heights[number]
 
     def _draw_row(
@@ -266,11 +272,11 @@ class Table:
                     sheet.put(body)
             x += column.width
 
-    def _draw_group(self, sheet: Sheet, x: float, y: float, lines: list[str], note: str) -> None:
-        look = self.look
+    def _draw_group(self, sheet: Sheet, x: float, y: float, lines: list[str], group: Group) -> None:
+        look, note = self.look, group.note
         for number, line in enumerate(lines):
             place = self._baseline(y - look.pad, number)
-            sheet.words(x, place, line, look.size, style=look.head_style)
+            sheet.words(x, place, line, look.size, style=self._style(group))
         if note:
             place = self._baseline(y - look.pad, 0)
             sheet.words(

@@ -57,13 +57,20 @@ def names_of(names: Mapping[str, str]) -> str:
 
 def answered(receipt: Mapping[str, Any], language: str) -> list[tuple[Sentence, str]]:
     """What a receipt is about, in a few lines."""
+    return [
+        (say("Company"), names_of(receipt["act"]["member"]["names"])),
+        (say("Letter"), str(text_in(receipt["subject"], language))),
+        (say("Revision"), str(receipt["revision"]["number"])),
+        *placed(receipt, language),
+    ]
+
+
+def placed(receipt: Mapping[str, Any], language: str) -> list[tuple[Sentence, str]]:
+    """Which answer was placed, by whom and when."""
     act = receipt["act"]
     recorded = act.get("recorded")
     person = recorded["said_by"] if recorded else act["evidence"]["person"]
     lines = [
-        (say("Company"), names_of(act["member"]["names"])),
-        (say("Letter"), str(text_in(receipt["subject"], language))),
-        (say("Revision"), str(receipt["revision"]["number"])),
         (say("Answer"), ANSWERS[act["decision"]].render(language)),
         (say("Answered by"), str(person["name"])),
         (say("Placed"), _time(act["evidence"]["signed_at"], language)),

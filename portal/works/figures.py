@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 import sqlalchemy as sa
@@ -38,7 +38,11 @@ class WorksFigures:
 
 def of_campaign(session: Session, campaign_id: str) -> WorksFigures:
     """The works of the latest submissions of those who take part. Access is the caller's."""
-    ids = list(standing(session, campaign_id).values())
+    return of_submissions(session, list(standing(session, campaign_id).values()))
+
+
+def of_submissions(session: Session, ids: Sequence[str]) -> WorksFigures:
+    """The works of these submissions. Access is the caller's."""
     return _counted(_rows(session, SubmittedWork, SubmittedWork.submission_id.in_(ids)) if ids else ())
 
 

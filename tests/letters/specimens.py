@@ -11,7 +11,9 @@ from pathlib import Path
 
 from PIL import Image, ImageOps
 
+from portal.campaigns.service import STAGE_WORDS
 from portal.evidence.service import PRINTED
+from portal.kernel.sentence import say
 from portal.letters.certificate import certificate_pdf
 from portal.letters.layout import letter_pdf
 from portal.letters.letterhead import SIZES
@@ -19,6 +21,7 @@ from portal.letters.record import LAYOUT
 from portal.paper.pictures import described, read_image
 from portal.paper.reducing import drawing, photograph
 from portal.rehearsal.inputs import EXAMPLE
+from tests.letters.test_certificate import COUNTED
 from tests.paper.examples import MEMBERS, full, projection, table, works
 
 GOLDEN = Path(__file__).with_name("golden")
@@ -62,6 +65,29 @@ def with_pictures(paper):
     return letter_pdf(record, schedule, map(read_image, (logo, stamp, *stills)))
 
 
+def certificate():
+    """With every picture, and the evidence of each sign-off."""
+    record, at = full(members=named(12)), COUNTED["opened_at"]
+    evidence = [
+        ["Answer", "approves"], ["Answered by", "架空 直子"], ["Placed", "Nov 3, 2026, 05:00 UTC"],
+        ["On what authority", "Head of Legal"], ["Confirmed for this act with", "Passkey Nov 3, 2026, 05:00 UTC"],
+    ]  # fmt: skip
+    stages = [
+        {"words": words.in_each(("en", "ja")), "at": None, "here": False} for words in STAGE_WORDS.values()
+    ]
+    stages[0] |= {"at": at, "here": True}
+    record["counted"] = COUNTED | {
+        "answers": {one["member"]: {"evidence": evidence} for one in record["signatories"]["named"]},
+        "territories": {"works": {"JP": 5, "US": 2, "SG": 1}, "worldwide": 3, "members": {"JP": 11, "FR": 1}},
+        "stages": stages,
+        "timeline": [
+            {"words": say(text, n=1).in_each(("en", "ja")), "at": at}
+            for text in ("Campaign set up", "Vote %(n)s opened")
+        ],
+    }
+    return certificate_pdf(record)
+
+
 SPECIMENS = {
     f"members-{count}.{'-'.join(languages)}": (
         lambda count=count, languages=languages: letter(count, languages)
@@ -73,7 +99,7 @@ SPECIMENS = {
     "pictures-us-letter.en-ja": lambda: with_pictures("letter"),
     "schedule-10000.en-ja": lambda: letter(40, ("en", "ja"), each=250),
     "translation-annexed.ja": lambda: letter(12, ("ja", "en"), annexed=True),
-    "certificate.en-ja": lambda: certificate_pdf(full(members=named(36))),
+    "certificate.en-ja": certificate,
 }
 
 

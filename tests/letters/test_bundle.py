@@ -7,8 +7,10 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
+import sqlalchemy as sa
 from hypothesis import given
 from hypothesis import strategies as st
+from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal import app, db
 from portal.errands import service as errands
@@ -20,6 +22,7 @@ from portal.kernel.errors import Conflict, NotFound
 from portal.letters import bundle, bundling, issuing
 from portal.letters import service as letters
 from portal.notifications import delivery, mailer
+from portal.signoffs.proving import verify_logged
 from portal.signoffs.receipts import verify_receipt
 from tests.conftest import make_act
 from tests.letters.world import open_test_house
@@ -136,11 +139,13 @@ def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
         name = view.edition
         assert digest_bytes(files[f"{name}/letter.{name}.pdf"]) == view.file_digest
         assert digest_bytes(files[f"{name}/schedule.{name}.csv"]) == view.schedule_digest
+        (seal,) = PdfFileReader(io.BytesIO(files[f"{name}/letter.{name}.pdf"])).embedded_signatures
+        assert "countersigned by Officer 0" in seal.sig_object["/Reason"]
         projection = db.read(letters.edition, stage.staff, issue_id=issue.id, name=name)[1]
         assert json.loads(files[f"{name}/record.{name}.json"]) == projection
     receipts = [json.loads(data) for name, data in files.items() if name.startswith("association/receipts/")]
     assert len(receipts) == 2
-    assert all(verify_receipt(one) for one in receipts)
+    assert all(verify_logged(one, house.log_key.vkey) for one in receipts)
     assert files["association/certificate.pdf"].startswith(b"%PDF")
     assert files["checking/log.vkey"].decode().strip() == house.log_key.vkey
     assert b"BEGIN CERTIFICATE" in files["checking/seal.pem"]
@@ -189,3 +194,17 @@ def test_a_stranger_to_the_vote_gets_nothing(reserved, house):
     stranger = replace(stage.signatories[stage.member_ids[0]], member_id="f" * 32)
     with pytest.raises(NotFound):
         db.run(bundling.ask, stranger, issue_id=issue.id)
+
+
+def test_the_addressee_edition_is_for_those_who_signed_where_it_is_allowed(reserved, house):
+    stage, issue = reserved
+    worker = app.make_worker(house)
+    worker.drain(stage.staff.at)
+    signed, _, silent = stage.signatories.values()
+    with db.transaction() as session:
+        allowed = json.dumps({"members_get_addressee_edition": True})
+        session.execute(sa.text("UPDATE association SET settings = :allowed"), {"allowed": allowed})
+    assert db.read(letters.edition, signed, issue_id=issue.id, name="addressee")
+    with pytest.raises(NotFound):
+        db.read(letters.edition, silent, issue_id=issue.id, name="addressee")
+    assert b"letter.addressee.pdf" not in bundled(silent, issue, worker, house)

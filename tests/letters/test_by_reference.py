@@ -2,12 +2,14 @@
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from flask import Flask
 
 from portal import db
+from portal.identity.throttle import LIMITS
 from portal.letters import service
 from tests.conftest import make_act
 from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
@@ -85,3 +87,13 @@ def test_who_holds_the_file_sees_what_it_is(app: Flask, out: LetterOut) -> None:
     entry = db.read(lambda session, _act: service.register_lookup(session, digest), make_act())
     assert not entry.is_published
     assert entry.projection["subject"] == {"en": "Your video model", "ja": "動画生成モデルについて"}
+
+
+def test_numbers_cannot_be_tried_without_end(app: Flask, out: LetterOut, monkeypatch) -> None:
+    monkeypatch.setitem(LIMITS, "reference", (replace(LIMITS["reference"][0], free=2),))
+    publish(app, out)
+    client = app.test_client()
+    answers = [client.get(f"/verify/ABC-2026-100{number}").status_code for number in range(6)]
+    assert answers[:2] == [404, 404]
+    assert 429 in answers
+    assert client.get(f"/verify/{REFERENCE}").status_code == 200

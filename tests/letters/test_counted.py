@@ -10,6 +10,7 @@ from portal.letters.certificate import certificate_pdf
 from portal.letters.record import Edition, ScheduledWork, project
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import Voice, Voter, evaluate, parse_rule
+from tests.letters.test_certificate import alternatives
 from tests.letters.world import open_test_house
 from tests.paper.reading import squeezed, text_of
 from tests.signoffs.test_correcting import amend
@@ -93,3 +94,26 @@ def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stag
     assert "animation" in squeezed(text_of(certificate_pdf(record), "-raw"))
     for edition in Edition:
         assert "counted" not in project(record, edition, [])[0]
+
+
+def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how(
+    sqlite_database, stage_of, tmp_path
+):
+    stage = stage_of(5, officers=1)
+    stage.open("1/5")
+    stage.sign(1, "decline", reason="長" * 1_990 + "以上。")
+    stage.sign(2, "abstain")
+    stage.carry(0)
+    stage.countersign()
+    view = db.run(issuing.reserve, stage.staff, letter_id=stage.letter_id, house=open_test_house(tmp_path))
+    pdf = certificate_pdf(db.read(letters.full_record_of, stage.staff, view.id))
+    read = squeezed(text_of(pdf, "-raw"))
+    for number, answer in enumerate(("approves", "declines", "abstains")):
+        assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Placed:" in read
+    assert read.count("Onwhatauthority:Director") == 3
+    assert read.count("Noanswertothistext") == 2
+    assert read.count("長") >= 1_990
+    *_, territories, stages, timeline = alternatives(pdf)
+    assert territories.startswith("Territories.")
+    assert "21 November 2026: quiet outreach" in stages
+    assert "Vote 1 closed: the quorum was reached" in timeline

@@ -35,4 +35,5 @@ def document_digest(pdf):
     ],
 )
 def test_a_letter_is_the_document_it_was(options, digest):
-    assert document_digest(letter_pdf(*sample(**options))) == digest
+    record, schedule = sample(**options)
+    assert document_digest(letter_pdf({**record, "layout": 3}, schedule)) == digest
