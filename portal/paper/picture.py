@@ -134,9 +134,13 @@ def fit(text: str, width: float, size: float = SIZE) -> str:
 def wrap(text: str, width: float, most: int, size: float = SIZE) -> tuple[str, ...]:
     """The text in at most *most* lines of *width*, broken at spaces and between full-width characters.
 
-    The lines are about equally long, so that no single character stands alone on the last.
+    The lines are about equally long, so that no single character stands alone on the last. A label in
+    two languages has a line for each.
     """
     lines = _lines(text, width, size)
+    languages = text.split(" / ")
+    if 1 < len(lines) == len(languages) <= most and all(measure(one, size) <= width for one in languages):
+        return tuple(languages)
     for share in (0.6, 0.7, 0.8, 0.9):
         even = _lines(text, width * share, size)
         if len(even) == len(lines) and all(measure(line.rstrip(), size) <= width for line in even):
