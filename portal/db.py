@@ -10,13 +10,14 @@ PostgreSQL a use case locks the row that decides (`lock`).
 
 from __future__ import annotations
 
+import json
 import logging
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import StrEnum
-from functools import cache
+from functools import cache, wraps
 from pathlib import Path
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar, cast
 
@@ -112,8 +113,6 @@ class Json(types.TypeDecorator[Any]):
         return None if value is None else canonical(value).decode()
 
     def process_result_value(self, value: Any, dialect: Dialect) -> Any:  # noqa: ARG002
-        import json
-
         return None if value is None else json.loads(value)
 
 
@@ -218,6 +217,39 @@ _LOST_LINE: Final = {
 an hour or more. `Limits.sql` has the server do the same, lest a node that is gone keeps its locks."""
 
 
+class Reading(Session):
+    """A read-only transaction. It cannot change anything, so what it was told once is not asked for again.
+
+    Rooms pass ids, and each looks the campaign or the round up for itself. A transaction that writes
+    remembers nothing: it has to see what it has changed, and what others did before it got its lock.
+    """
+
+    def __init__(self, *args: Any, **kw: Any) -> None:
+        super().__init__(*args, **kw)
+        self.answers: dict[Hashable, Any] = {}
+
+    def get(self, *args: Any, **kw: Any) -> Any:
+        """A row by its key; held on to, because the identity map forgets one that nobody holds."""
+        row = super().get(*args, **kw)
+        self.answers[id(row)] = row
+        return row
+
+
+def once(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
+    """*query*, asked once in a `Reading` for the same (hashable) arguments. Nobody may change its answer."""
+
+    @wraps(query)
+    def remembered(session: Session, /, *args: P.args, **kw: P.kwargs) -> T:
+        if not isinstance(session, Reading):
+            return query(session, *args, **kw)
+        key = (query, args, *kw.items())
+        if key not in session.answers:
+            session.answers[key] = query(session, *args, **kw)
+        return cast("T", session.answers[key])
+
+    return remembered
+
+
 class Database:
     """One database and its two doors: *write* and *read*.
 
@@ -236,7 +268,7 @@ class Database:
             self.write = self._postgres_engine(limits)
             self.read = self.write.execution_options(postgresql_readonly=True)
         self.sessions = sessionmaker(self.write, expire_on_commit=False)
-        self.readers = sessionmaker(self.read, expire_on_commit=False, autoflush=False)
+        self.readers = sessionmaker(self.read, class_=Reading, expire_on_commit=False, autoflush=False)
 
     def _sqlite_engine(self, *, read_only: bool) -> Engine:
         engine = sa.create_engine(self.url, connect_args={"timeout": 30}, pool_size=8, max_overflow=40)
@@ -499,6 +531,17 @@ def _is_sqlite(session: Session) -> bool:
 def insert(session: Session, table: type[Base]) -> Any:
     """An INSERT that can say what to do where the row is there already (``on_conflict_do_…``)."""
     return (sqlite.insert if _is_sqlite(session) else postgresql.insert)(table)
+
+
+def insert_new(session: Session, table: type[Base], key: str, /, **values: Any) -> bool:
+    """Insert a row unless its unique column *key* is taken; whether it was. For what every act writes."""
+    return session.scalar(_inserting(_is_sqlite(session), table, key), values) is not None
+
+
+@cache
+def _inserting(is_sqlite: bool, table: Any, key: str) -> Any:
+    statement: Any = (sqlite.insert if is_sqlite else postgresql.insert)(table.__table__)
+    return statement.on_conflict_do_nothing(index_elements=[key]).returning(table.__table__.c[key])
 
 
 def bulk_insert(

@@ -11,6 +11,8 @@ from sqlalchemy.orm import Mapped, Session, mapped_column
 from portal import db
 from portal.kernel.act import new_id, system_act
 from portal.kernel.errors import Conflict, NotFound
+from tests.conftest import make_act
+from tests.whole.rows import insert
 
 AT = datetime(2026, 11, 21, 9, 30, 0, 123456, tzinfo=UTC)
 
@@ -191,3 +193,24 @@ def test_foreign_keys_hold(database):
             ),
             {"at": "2026-11-21T00:00:00.000000Z"},
         )
+
+
+def test_only_a_reading_remembers_and_only_while_it_lasts(database):
+    @db.once
+    def people(session):
+        return session.scalars(sa.text("SELECT id FROM person")).all()
+
+    def twice(session, _act):
+        assert people(session) is people(session)
+        return len(people(session))
+
+    def add_one(session, _act):
+        before = len(people(session))
+        insert(session, "person")
+        return before, len(people(session))
+
+    assert [db.read(twice, make_act()), db.run(add_one, make_act()), db.read(twice, make_act())] == [
+        0,
+        (0, 1),
+        1,
+    ]

@@ -280,6 +280,7 @@ def joined_campaigns(session: Session, member_id: str) -> frozenset[str]:
     return frozenset(session.scalars(query))
 
 
+@db.once
 def participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
     """Everybody asked, in the order asked. Access is the caller's: members may not see each other."""
     rows = session.scalars(

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from enum import StrEnum
+from functools import lru_cache
 from typing import Any, Final
 
 from portal.drafting.markup import check_marks
@@ -198,6 +199,7 @@ def check_letters(text: str) -> Sentence | None:
     return None
 
 
+@lru_cache(maxsize=8_192)
 def _is_common(char: str) -> bool:
     """Whether it is in the usual Western or Japanese set, of which the letter's typefaces lack only ≒."""
     for encoding in ("cp1252", "cp932"):

@@ -497,6 +497,7 @@ def _view(session: Session, row: Letter) -> LetterView:
     )
 
 
+@db.once
 def _summaries(session: Session, letter_id: str) -> tuple[RevisionSummary, ...]:
     """The letter's revisions, newest first; their texts, of many pages, stay in the database."""
     subject = db.json_field(session, Revision.document, "subject")

@@ -221,6 +221,7 @@ def references(session: Session, act: Act) -> tuple[Reference, ...]:
     )
 
 
+@db.once
 def issue_of_letter(session: Session, letter_id: str) -> IssueView | None:
     """The issue of a letter, or None before it is reserved. Access is the caller's."""
     row = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()

@@ -50,8 +50,12 @@ def add(
     """
     if secret and template not in PERSONAL:
         raise ValueError(f"{template} is given a secret and is not among PERSONAL")
-    queued = db.insert(session, Message).values(
-        id=new_id(),
+    message_id = new_id()
+    is_new = db.insert_new(
+        session,
+        Message,
+        "key",
+        id=message_id,
         key=key,
         recipient=to,
         language=language,
@@ -64,8 +68,7 @@ def add(
         attempts=0,
         request_id=act.request_id,
     )
-    made = session.scalar(queued.on_conflict_do_nothing(index_elements=["key"]).returning(Message.id))
-    return str(made or session.scalar(sa.select(Message.id).where(Message.key == key)))
+    return message_id if is_new else session.scalars(sa.select(Message.id).where(Message.key == key)).one()
 
 
 def withdraw(session: Session, _act: Act, *, key: str) -> bool:

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
-from typing import Any
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.drafting import service as drafting
 from portal.kernel.errors import NotFound
 from portal.signoffs import amended, consents
@@ -38,12 +39,33 @@ from portal.signoffs.values import (
     SignoffView,
 )
 
+# Asked at every look at a vote, and putting a statement together takes longer than answering it.
+_ROUND: Final = sa.bindparam("round", type_=db.Id)
+_ROLL: Final = sa.select(RollEntry).where(RollEntry.round_id == _ROUND).order_by(RollEntry.member_id)
+_AMENDMENTS: Final = (
+    sa.select(Amendment, Correction.reason)
+    .join(Correction, Correction.id == Amendment.correction_id)
+    .where(Amendment.round_id == _ROUND)
+    .order_by(Amendment.number)
+)
+_LATEST: Final = (
+    sa.select(Signoff.member_id, sa.func.max(Signoff.sequence).label("sequence"))
+    .where(Signoff.round_id == _ROUND)
+    .group_by(Signoff.member_id)
+    .subquery()
+)
+_ANSWERS: Final = (
+    sa.select(Signoff)
+    .join(_LATEST, (Signoff.member_id == _LATEST.c.member_id) & (Signoff.sequence == _LATEST.c.sequence))
+    .where(Signoff.round_id == _ROUND)
+    .order_by(Signoff.member_id)
+)
 
+
+@db.once
 def roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
     """The frozen roll, by member id."""
-    rows = session.scalars(
-        sa.select(RollEntry).where(RollEntry.round_id == round_id).order_by(RollEntry.member_id)
-    )
+    rows = session.scalars(_ROLL, {"round": round_id})
     return tuple(roll_line(row) for row in rows)
 
 
@@ -70,6 +92,7 @@ def roll_line(row: RollEntry) -> RollLine:
     )
 
 
+@db.once
 def history(session: Session, round_id: str, member_id: str | None = None) -> tuple[SignoffView, ...]:
     """Every act of the round (of one member), in its order."""
     query = sa.select(Signoff).where(Signoff.round_id == round_id)
@@ -114,14 +137,10 @@ def reservation_view(row: Reservation) -> ReservationView:
     )
 
 
+@db.once
 def amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
     """The editorial corrections that joined the round, oldest first."""
-    rows = session.execute(
-        sa.select(Amendment, Correction.reason)
-        .join(Correction, Correction.id == Amendment.correction_id)
-        .where(Amendment.round_id == round_id)
-        .order_by(Amendment.number)
-    )
+    rows = session.execute(_AMENDMENTS, {"round": round_id})
     return tuple(
         AmendmentView(
             row.id, row.number, row.before_id, row.before_digest, row.revision_id, row.revision_digest,
@@ -139,23 +158,13 @@ def text_of(session: Session, letter_id: str, digest: str) -> drafting.RevisionS
     raise NotFound
 
 
-def answers(session: Session, round_id: str) -> dict[str, SignoffView]:
+@db.once
+def answers(session: Session, round_id: str) -> Mapping[str, SignoffView]:
     """Each member's latest act, unless that is a withdrawal; whether it counts, `bearings` says.
 
     What was counted when the letter got its number stays counted: a withdrawal since is no act of the vote.
     """
-    latest = (
-        sa.select(Signoff.member_id, sa.func.max(Signoff.sequence).label("sequence"))
-        .where(Signoff.round_id == round_id)
-        .group_by(Signoff.member_id)
-        .subquery()
-    )
-    rows = session.scalars(
-        sa.select(Signoff)
-        .join(latest, (Signoff.member_id == latest.c.member_id) & (Signoff.sequence == latest.c.sequence))
-        .where(Signoff.round_id == round_id)
-        .order_by(Signoff.member_id)
-    ).all()
+    rows = session.scalars(_ANSWERS, {"round": round_id}).all()
     acts = [_counted(session, round_id, one) for one in signoff_views(session, rows)]
     return {one.member_id: one for one in acts if one.voice is not None}
 

@@ -9,11 +9,10 @@ from __future__ import annotations
 
 import re
 import tomllib
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import wraps
 from typing import Any
 
 from sqlalchemy import event
@@ -165,27 +164,6 @@ def works_of(company: int, count: int) -> list[works.WorkRow]:
     return [works.WorkRow(f"Work {company}-{number}", kind=works.Kind.tv) for number in range(count)]
 
 
-READ = "what this reading has found"
-
-
-def read_once(query: Callable[..., Any]) -> Callable[..., Any]:
-    """*query* (session and hashable arguments), asked once in a reading: nothing changes while it lasts.
-
-    The portal's pages ask some things again and again; after every step of a history that is too dear.
-    """
-
-    @wraps(query)
-    def asked(session: Session, *args: Any) -> Any:
-        found = session.info.get(READ)
-        if found is None:
-            return query(session, *args)
-        if (query, args) not in found:
-            found[query, args] = query(session, *args)
-        return found[query, args]
-
-    return asked
-
-
 class Ground(db.Database):
     """Both doors of *database*, opening onto one connection. Whoever only reads must not write."""
 
@@ -197,7 +175,11 @@ class Ground(db.Database):
             connection, join_transaction_mode="create_savepoint", expire_on_commit=False
         )
         self._readers = sessionmaker(
-            connection, join_transaction_mode="rollback_only", expire_on_commit=False, autoflush=False
+            connection,
+            class_=db.Reading,
+            join_transaction_mode="rollback_only",
+            expire_on_commit=False,
+            autoflush=False,
         )
         event.listen(connection, "before_cursor_execute", self._refuse_writing)
 
@@ -206,7 +188,6 @@ class Ground(db.Database):
         self.reads += 1
         try:
             with self._readers() as session:
-                session.info[READ] = {}
                 yield session
         finally:
             self.reads -= 1

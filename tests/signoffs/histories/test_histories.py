@@ -13,14 +13,13 @@ from hypothesis import Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from portal.drafting import checking
-from portal.drafting import service as drafting
 from portal.letters import issuing
-from portal.signoffs import acts, counting, preparing, rounds
+from portal.signoffs import acts, preparing, rounds
 from tests.letters.world import open_test_house
 from tests.signoffs.histories import soak
 from tests.signoffs.histories.beginning import STEPS
 from tests.signoffs.histories.drawing import SIMPLE, YES
-from tests.signoffs.histories.ground import make_world, read_once
+from tests.signoffs.histories.ground import make_world
 from tests.signoffs.histories.machine import Histories
 from tests.signoffs.histories.vote import Said
 
@@ -37,11 +36,6 @@ def house(tmp_path, monkeypatch):
     )
     monkeypatch.setattr(issuing, "seal_pdf", lambda pdf, *_, **__: pdf)
     monkeypatch.setattr(checking, "looked_at", lambda *_, **__: ())
-    for module, query in (
-        (counting, "answers"), (counting, "amendments"), (counting, "roll"), (counting, "history"),
-        (drafting, "letter_of"),
-    ):  # fmt: skip
-        monkeypatch.setattr(module, query, read_once(getattr(module, query)))
     before = gc.get_threshold()
     gc.set_threshold(50_000, 20, 50)
     yield open_test_house(tmp_path / "house")
