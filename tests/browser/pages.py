@@ -113,6 +113,35 @@ def cramped(page: Page, where: str) -> list[Violation]:
     return found
 
 
+# --- the keyboard ---------------------------------------------------------------------------------
+
+_CONTROLS = """() => {
+  const left = window.renshoLeft = new Set([...document.querySelectorAll("main :is(button, input, select, textarea, summary)")]
+    .filter((one) => !one.disabled && one.checkVisibility({visibilityProperty: true}) && !one.closest("[aria-hidden]")));
+  addEventListener("focusin", ({target}) => { for (const one of left)  // arrows lead along a group of choices
+    if (one === target || (one.type === "radio" && one.name === target.name)) left.delete(one); });
+  document.querySelector("main").focus();
+  return document.querySelectorAll("main :is(a, button, input, select, textarea, summary, [tabindex])").length;
+}"""
+_LEFT = "() => [...window.renshoLeft].filter((one) => one.checkVisibility()).map(window.rensho.name)"
+_STOPS = 8
+"""Of one control at most: a field for day and time has several."""
+
+
+def out_of_reach(page: Page, where: str) -> list[Violation]:
+    """The controls of the page's forms that pressing Tab does not lead to, at 320 px."""
+    page.set_viewport_size({"width": NARROW, "height": 900})
+    page.evaluate(_measures())
+    for _ in range(page.evaluate(_CONTROLS)):
+        if not page.evaluate(_LEFT):
+            break
+        for _ in range(_STOPS):
+            page.keyboard.press("Tab")
+    found = [Violation("out of the keyboard's reach", one, where) for one in page.evaluate(_LEFT)]
+    page.set_viewport_size({"width": DESK, "height": 900})
+    return found
+
+
 # --- steadiness -----------------------------------------------------------------------------------
 
 

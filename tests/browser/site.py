@@ -36,6 +36,7 @@ class Visitor:
     name: str
     person_id: str | None = None
     seat_id: str | None = None
+    is_member: bool = False
 
 
 @dataclass(frozen=True)
@@ -142,6 +143,6 @@ def _visitors(folder: Path) -> dict[str, Visitor]:
         for seat_id, person_id, email, member_id in database.execute(_SEATS):
             if member_id is None or email in MEMBERS:
                 name = email.split("@")[0]
-                found[name] = Visitor(name, person_id, seat_id)
+                found[name] = Visitor(name, person_id, seat_id, member_id is not None)
     assert len(found) >= 6, f"the demonstration has fewer people than were expected: {sorted(found)}"
     return found

@@ -209,3 +209,13 @@ def test_a_page_is_looked_at_while_it_shows_more_than_others_of_its_route() -> N
         True, False, True, False,
     ]  # fmt: skip
     assert walk.shows_more(known, "b", plain)
+
+
+def test_a_control_that_tab_passes_over_is_found(browser: Browser) -> None:
+    page = browser.new_page()
+    page.set_content(
+        '<main tabindex="-1"><input type="radio" name="a"><input type="radio" name="a"><input type="datetime-local">'
+        '<button>Yes</button><textarea tabindex="-1"></textarea></main>'
+    )
+    (found,) = pages.out_of_reach(page, "here")
+    assert "textarea" in found.selector

@@ -64,6 +64,7 @@ class Seen:
     pages: set[tuple[str, str]] = field(default_factory=set)
     dialogs: set[str] = field(default_factory=set)
     coloured: set[tuple[str, str]] = field(default_factory=set)
+    tabbed: "Known" = field(default_factory=dict)
     fetched: int = 0
 
 
@@ -247,6 +248,12 @@ class Walker:
             seen.violations += pages.axe(page, self.axe, f"{where} light", without=pages.COLOUR_RULES)
             seen.violations += self._dialogs(where)
         seen.violations += pages.cramped(page, where)
+        if (
+            self.visitor.is_member
+            and self.language == "en"
+            and shows_more(seen.tabbed, endpoint, build(page.content()))
+        ):
+            seen.violations += pages.out_of_reach(page, where)
 
     def _shows_new(self) -> bool:
         """Whether the page has an element, with what is around it, that was not seen yet; in the soak always."""

@@ -1,18 +1,24 @@
 """Each decision of a company, at a desk and on a phone, with the keyboard alone; and the page on a lawyer's paper."""
 
 from collections.abc import Iterator
+from dataclasses import replace
+from datetime import UTC, datetime
 
 import pytest
 from playwright.sync_api import Browser
 
 from portal import db
+from portal.kernel.act import new_id
 from portal.kernel.sentence import say
-from portal.rehearsal.play import PASSWORD
+from portal.rehearsal.play import PASSWORD, approve, shown
+from portal.signoffs import counting
 from portal.signoffs import service as signoffs
 from tests.browser import pages
+from tests.browser.scenes.voting import correct_a_slip
 from tests.browser.site import Site, site
 from tests.journeys.keyboard import Hands
 from tests.paper.reading import squeezed, text_of
+from tests.signoffs.stage import CONSENTS
 from tests.whole.afterwards import _signatories
 
 pytestmark = pytest.mark.browser
@@ -27,8 +33,8 @@ def voting(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield one
 
 
-def hands(browser: Browser, voting: Site, width: int, language: str) -> Hands:
-    page = voting.context(browser, voting.visitors[WHO], language).new_page()
+def hands(browser: Browser, voting: Site, width: int, language: str, who: str = WHO) -> Hands:
+    page = voting.context(browser, voting.visitors[who], language).new_page()
     page.set_viewport_size({"width": width, "height": 800})
     page.mouse.move(0, 0)
     return Hands(page, voting.url, said=lambda english: say(english).render(language))
@@ -65,6 +71,44 @@ def test_a_company_decides(
     one.types("Your password", PASSWORD)
     one.presses("Place the decision")
     one.sees("Your company’s answer is placed. This is the receipt.", told)
+
+
+def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser, voting: Site) -> None:
+    """Two companies, one at 320 px and one at 200 %: there is one slip to correct."""
+    round_id = voting.path("/rounds/*").rpartition("/")[2]
+    both = {
+        "shota": hands(browser, voting, pages.NARROW, "en"),
+        "naoko": hands(browser, voting, pages.ZOOMED, "ja", "naoko"),
+    }
+    acts = {
+        name: next(act for act in _signatories() if act.person_id == voting.visitors[name].person_id)
+        for name in both
+    }
+
+    def does(name: str, way: str, button: str):
+        both[name].opens(f"/rounds/{round_id}/sign")
+        both[name].presses(way)
+        if way == "Object":
+            both[name].types("Reason (optional)", "The comma changes it.")
+        both[name].types("Your password", PASSWORD)
+        both[name].presses(button)
+        return db.read(signoffs.ballot, acts[name], round_id=round_id)
+
+    for name, act in acts.items():
+        ballot = db.read(signoffs.ballot, act, round_id=round_id)
+        db.run(
+            signoffs.sign, act, round_id=round_id, decision="approve_with_reservation", shown=shown(ballot, act),
+            key=new_id(), consents=CONSENTS, reservation={"section_id": "demands", "text": "Milder."},
+        )  # fmt: skip
+        assert does(name, "Lift the reservation", "Lift the reservation").stands.reservation.state == "lifted"
+    correct_a_slip(round_id)
+    for name, act in acts.items():
+        does(name, "Object", "Object")
+        assert act.member_id not in db.read(
+            lambda session, now: counting.waiting(session, round_id, now.at), act
+        )
+        approve(replace(act, at=datetime.now(UTC)), round_id)
+        assert does(name, "Withdraw the answer", "Withdraw").stands is None
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])

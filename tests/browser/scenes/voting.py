@@ -1,5 +1,6 @@
 """A vote while it runs: an answer that staff heard on the telephone, and a slip in the text."""
 
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
 
@@ -53,21 +54,30 @@ def _colleague(act: Act) -> str:
     return person.id
 
 
-def a_slip_corrected(director: Director) -> None:
-    """A slip in the text under vote: what the second one of the staff sees, and then a member that had approved."""
-    round_id, act = director.ids("round", "state = 'open'")[0], staff(Role.case_manager)
+def correct_a_slip(round_id: str, meanwhile: Callable[[], object] = lambda: None) -> None:
+    """One of the staff proposes a comma and, after *meanwhile*, another confirms it."""
+    act = staff(Role.case_manager)
     view = db.read(signoffs.get_round, act, round_id=round_id)
     texts = db.read(lambda session, _act: drafts.editable(session, view.revision_id), act)
     one = db.run(
         correcting.propose, act, round_id=round_id, shown=view.revision_digest, reason="A comma was missing.",
         texts={code: text.replace("Since then the Members", "Since then, the Members", 1) for code, text in texts.items()},
     )  # fmt: skip
-    director.stages("sakura", lambda walker: walker.opens(f"/rounds/{round_id}/correction"))
+    meanwhile()
     second = replace(act, person_id=_colleague(act), person_name="霧島 光")
     db.run(
         correcting.confirm, second, round_id=round_id, correction_id=one.id, shown=one.digest,
         accepted=[finding.key for finding in one.findings], window=timedelta(hours=48),
     )  # fmt: skip
+
+
+def a_slip_corrected(director: Director) -> None:
+    """A slip in the text under vote: what the second one of the staff sees, and then a member that had approved."""
+    round_id = director.ids("round", "state = 'open'")[0]
+    correct_a_slip(
+        round_id,
+        lambda: director.stages("sakura", lambda walker: walker.opens(f"/rounds/{round_id}/correction")),
+    )
     director.stages(
         "naoko",
         lambda walker: (walker.opens(f"/rounds/{round_id}/object"), walker.opens(f"/rounds/{round_id}/sign")),
