@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cache
+from hashlib import sha256
 from itertools import cycle
 from pathlib import Path
 from typing import Final
@@ -26,6 +27,8 @@ from flask.templating import Environment
 from hypothesis import HealthCheck, settings
 from jinja2 import FileSystemBytecodeCache
 from sqlalchemy.util import LRUCache
+from werkzeug.routing import Rule
+from xdist.scheduler import LoadFileScheduling
 
 import portal
 from portal import db
@@ -83,6 +86,7 @@ LONG = (
     "browser/test_every_page.py",
     "browser/test_every_page_in_japanese.py",
     "whole/access/test_matrix.py",
+    "whole/test_routes.py",
     "browser/test_lighthouse.py",
 )
 """Files that take minutes: begun first, so that no other processor waits for one of them at the end."""
@@ -100,6 +104,19 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker(no_shared)
         if item.get_closest_marker("browser") and chromium() is None:
             item.add_marker(no_browser)
+
+
+class _ByFile(LoadFileScheduling):
+    """A file's tests go to one process; so do all that read the demonstration, which then is read once."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        file = super()._split_scope(nodeid)
+        return "tests/whole" if file.startswith("tests/whole/test_") else file
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log) -> LoadFileScheduling | None:
+    return _ByFile(config, log) if config.getvalue("dist") == "loadfile" else None
 
 
 def import_models() -> None:
@@ -126,10 +143,24 @@ def compiled_templates(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Non
 
 
 @pytest.fixture(scope="session", autouse=True)
-def opened_seals() -> Iterator[None]:
+def compiled_addresses() -> Iterator[None]:
+    """What builds the address of a route is compiled when it is first used: a test uses few of some hundred."""
+    compile_ = Rule._compile_builder
+
+    def when_used(rule: Rule, append_unknown: bool = True):
+        builder = cache(lambda: compile_(rule, append_unknown))
+        return lambda self, /, **values: builder()(self, **values)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Rule, "_compile_builder", when_used)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """A seal's key is taken out of its file once in a run: its passphrase is slow to use, as it should be.
 
-    Four keys serve all portals of a run in turn: to make one takes longer than most tests.
+    Four keys and sixteen seals serve all portals of a run in turn: to make one takes longer than most tests.
     """
     opened: dict[tuple[bytes, str], Sealer] = {}
     make = rsa.generate_private_key
@@ -144,7 +175,16 @@ def opened_seals() -> Iterator[None]:
             opened[key] = seal.load_sealer(p12, passphrase)
         return opened[key]
 
+    def self_made(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
+        if not (folder / "seal.p12").exists():
+            kept = seals / f"{next(turns)}-{sha256(passphrase.encode()).hexdigest()}"
+            seal.make_self_made_ca(kept, name, passphrase=passphrase, at=at)
+            shutil.copytree(kept, folder, dirs_exist_ok=True)
+        return folder / "seal.p12"
+
+    seals, turns = tmp_path_factory.mktemp("seals"), cycle(range(16))
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("portal.letters.house.make_self_made_ca", self_made)
         # pyHanko reads its key anew for each signature, and each time it is proved to be one: 0.2 s
         read = cache(serialization.load_der_private_key)
         patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", read)

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
+from portal.db import Base
 from portal.notifications import mailer
 from portal.rehearsal import demo
 from tests.network import no_network  # noqa: F401 - autouse
@@ -42,12 +44,29 @@ class Persona:
     member_id: str | None = None
 
 
+@pytest.fixture(scope="session")
+def installations() -> Iterator[dict[str, Installation]]:
+    """By state, those that were made. Pytest keeps one value of a fixture, and would make each again and again."""
+    made: dict[str, Installation] = {}
+    yield made
+    for one in made.values():
+        one.database.dispose()
+
+
 @pytest.fixture(scope="session", params=["in the vote", "after the letter"])
 def installation(
-    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[Installation]:
+    request: pytest.FixtureRequest,
+    installations: dict[str, Installation],
+    tmp_path_factory: pytest.TempPathFactory,
+) -> Installation:
     """The demonstration, as ``make run`` makes it; and the same after its letter is out and answered."""
-    folder: Path = tmp_path_factory.mktemp("installation")
+    if request.param not in installations:
+        installations[request.param] = _install(request.param, tmp_path_factory.mktemp("installation"))
+        mailer.configure(None)  # `app` sets it up for a test
+    return installations[request.param]
+
+
+def _install(state: str, folder: Path) -> Installation:
     settings = Settings(
         data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40, demo=True
     )
@@ -58,11 +77,9 @@ def installation(
     database = db.current()
     db.migrate(database)
     demo.ensure(datetime.now(UTC), app.extensions["rensho-house"])
-    if request.param == "after the letter":
+    if state == "after the letter":
         finish(app)
-    yield Installation(app, database, mailer.current())
-    mailer.configure(None)
-    database.dispose()
+    return Installation(app, database, mailer.current())
 
 
 @pytest.fixture
@@ -107,7 +124,9 @@ def reading(installation: Installation, personas: Mapping[str, Persona]) -> Call
     def read(name: str) -> Reading:
         if name not in installation.readings:
             client = sign_in(installation.app, personas[name])
-            installation.readings[name] = crawl(client, ["/", *parameterless(installation.app)])
+            before = digests(installation)
+            found = installation.readings[name] = crawl(client, ["/", *parameterless(installation.app)])
+            found.changed = [table for table, now in digests(installation).items() if now != before[table]]
         return installation.readings[name]
 
     return read
@@ -122,3 +141,20 @@ def sign_in(app: Flask, persona: Persona) -> ProofingClient:
             cookie["_user_id"] = entered.token
             cookie["_fresh"] = True
     return client
+
+
+ALLOWED = {"session": {"last_seen_at"}}
+LEFT_OUT = {"throttle", "letter_editor"}
+
+
+def digests(installation: Installation) -> dict[str, str]:
+    """By table, a digest over all its rows, without what a GET may change."""
+    result = {}
+    with installation.database.read.connect() as connection:
+        for table in Base.metadata.sorted_tables:
+            if table.name in LEFT_OUT:
+                continue
+            columns = [column for column in table.columns if column.name not in ALLOWED.get(table.name, ())]
+            rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
+            result[table.name] = sha256("\n".join(rows).encode()).hexdigest()
+    return result

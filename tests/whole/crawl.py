@@ -53,6 +53,8 @@ class Reading:
 
     answers: dict[str, TestResponse] = field(default_factory=dict)
     led_to: dict[str, str] = field(default_factory=dict)
+    changed: list[str] | None = None
+    """The tables that were different afterwards, where somebody looked."""
 
 
 def crawl(
