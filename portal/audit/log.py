@@ -15,7 +15,7 @@ import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from functools import partial
+from functools import cache, partial
 from typing import Any, ClassVar, Final, TypeVar
 
 import sqlalchemy as sa
@@ -185,15 +185,26 @@ def _make_head(session: Session) -> None:
 def _nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int], bytes]:
     if not keys:
         return {}
-    found = session.execute(
-        sa.select(LogNode.level, LogNode.place, LogNode.hash).where(
-            sa.tuple_(LogNode.level, LogNode.place).in_(keys)
-        )
-    )
+    given = {
+        f"{name}{number}": part
+        for number, key in enumerate(keys)
+        for name, part in zip("lp", key, strict=True)
+    }
+    found = session.execute(_asking_for(len(keys)), given)
     nodes = {(level, place): value for level, place, value in found}
     if len(nodes) != len(set(keys)):
         raise Inconsistent(say("Nodes of the log are missing from the database. Restore it from a backup."))
     return nodes
+
+
+@cache
+def _asking_for(count: int) -> sa.Select[int, int, bytes]:
+    """The statement for so many nodes. Not ``(level, place) IN …``: for that SQLite reads the whole table."""
+    each = (
+        (LogNode.level == sa.bindparam(f"l{number}")) & (LogNode.place == sa.bindparam(f"p{number}"))
+        for number in range(count)
+    )
+    return sa.select(LogNode.level, LogNode.place, LogNode.hash).where(sa.or_(*each))
 
 
 def _computed(session: Session, compute: Callable[[merkle.Read], T]) -> T:

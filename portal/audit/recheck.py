@@ -6,9 +6,9 @@ One pass over the entries in order of position; memory does not grow with their 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from itertools import islice
+from itertools import groupby, islice
 from typing import Any
 
 import sqlalchemy as sa
@@ -129,9 +129,7 @@ def _node_problems(session: Session, made: list[tuple[int, int, bytes]]) -> Iter
     stored = {
         (level, place): value
         for level, place, value in session.execute(
-            sa.select(LogNode.level, LogNode.place, LogNode.hash).where(
-                sa.tuple_(LogNode.level, LogNode.place).in_([node[:2] for node in made])
-            )
+            sa.select(LogNode.level, LogNode.place, LogNode.hash).where(sa.or_(*_spans(made)))
         )
     }
     for level, place, value in made:
@@ -175,3 +173,10 @@ def _signature_problems(session: Session, key: LogKey) -> Iterator[Sentence]:
         check_at_start(session, key)
     except Inconsistent as error:
         yield error.sentence
+
+
+def _spans(made: Iterable[tuple[int, int, bytes]]) -> Iterator[sa.ColumnElement[bool]]:
+    """Where the nodes that neighbouring entries complete lie: on each level they are neighbours too."""
+    for level, nodes in groupby(sorted(made), key=lambda node: node[0]):
+        places = [place for _, place, _ in nodes]
+        yield (LogNode.level == level) & LogNode.place.between(places[0], places[-1])

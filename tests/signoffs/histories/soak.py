@@ -38,7 +38,7 @@ def piece(database: str, number: int, run: Callable[[int], Counter[str]]) -> Non
     if any(about.items() <= one.items() for one in notes()):
         return
     begun, seen = perf_counter(), Counter[str]()
-    for seed in count(number * 1_000):
+    for seed in count(number * 1_000 + (0 if database == "sqlite" else 500)):  # each has histories of its own
         seen += run(seed)
         if seen["whole histories"] >= WANTED // PIECES:
             break
