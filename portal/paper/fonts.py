@@ -119,6 +119,7 @@ class Family:
         self._names = [*first, *_OTHERS, _KOREAN, _CHINESE]
         self._latin = face(first[0])
         self._plain: dict[int, tuple[Face, Glyph]] = {}
+        self._advance = cache(lambda char: self.plain(char)[1].advance)
         self._tokens: dict[str, tuple[Run, ...]] = {}
         self._kerned = style != "sans"  # a schedule is measured character by character, for speed
 
@@ -168,7 +169,7 @@ class Family:
         """Width of the text on one line, in thousandths of the type size."""
         if not self._kerned:
             try:
-                return sum([self.plain(char)[1].advance for char in text])
+                return sum(map(self._advance, text))
             except NeedsShapingError:
                 pass
             except MissingGlyph as missing:

@@ -77,6 +77,7 @@ class Table:
     _laid: list[list[list[str]]] = field(default_factory=list)
     _heights: list[float] = field(default_factory=list)
     _owner: list[int] = field(default_factory=list)
+    _heads: dict[Column, list[str]] = field(default_factory=dict)
     _node: Node | None = None
 
     # -- measuring
@@ -160,7 +161,9 @@ class Table:
         return lines * self.look.leading + self.look.pad * 2 + 1
 
     def _head(self, column: Column) -> list[str]:
-        return self._wrap(column.head, column.width - self.look.gutter, self.look.style)
+        if column not in self._heads:
+            self._heads[column] = self._wrap(column.head, column.width - self.look.gutter, self.look.style)
+        return self._heads[column]
 
     def _cell(self, cell: str | Cell, column: Column) -> list[str]:
         text, style = self._read(cell)
