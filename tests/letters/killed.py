@@ -49,6 +49,7 @@ def in_child(work: Callable[[], None], last: int | None) -> tuple[bool, str]:
         status = 1
         try:
             os.close(reading)
+            sys.dont_write_bytecode = True  # or a module's first import counts as moments of the letter
             moments = Moments(last, writing)
             work()
             os.write(writing, str(moments.count).encode())
