@@ -24,8 +24,11 @@ def looked_at(
 ) -> tuple[Item, ...]:
     """Everything that was looked at in *document*, a text of *letter*; for other rooms (no access check).
 
-    *due* is the last day of the vote that is planned.
+    *due* is the last day of the vote that is planned. A supplement's text is out already: it cannot be
+    mended, and its deadlines may have passed.
     """
+    if letter.supplements:
+        return ()
     campaign = campaigns.get(session, act, letter.campaign_id)
     joined = [one.member_id for one in campaigns.participants(session, campaign.id) if one.state == "joined"]
     brief = briefs.from_json(letter.brief)

@@ -36,7 +36,9 @@ def corrected(session: Session, revision_id: str, texts: Mapping[str, str]) -> D
 
 def ask_counsel(session: Session, act: Act, *, letter_id: str, document: Document) -> None:
     """Counsel looks at words of the corrected text that could touch competition law, as at every other."""
-    campaign_id = service.letter_of(session, letter_id).campaign_id
+    letter = service.letter_of(session, letter_id)
+    service.require_own_text(letter)
+    campaign_id = letter.campaign_id
     for language, text in clearing.texts_of(document):
         clearing.hold(
             session, act, kind=clearing.LETTER, thing_id=letter_id, campaign_id=campaign_id, text=text,

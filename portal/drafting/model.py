@@ -79,6 +79,9 @@ class Letter(Base):
         server_default=sa.text("'{}'"),
         comment="by section/block, the id of the clause it was composed from",
     )
+    supplements: Mapped[Any | None] = mapped_column(
+        Json, comment="the issued letter that members join by this one: drafting.service.Supplemented"
+    )
 
     __table_args__ = (sa.UniqueConstraint("campaign_id", "number"),)
 

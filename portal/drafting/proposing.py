@@ -78,6 +78,7 @@ def propose(
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
     service.require_alive(letter)
+    service.require_own_text(letter)
     how = rules(session, act, campaign_id=letter.campaign_id)
     text, reason = text_of(revision.document, language), words(reason, "reason", may_be_empty=True)
     rows = []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import Any, Final
 
@@ -68,6 +68,19 @@ class RevisionView(RevisionSummary):
 
 
 @dataclass(frozen=True)
+class Supplemented:
+    """The issued letter that members join by a supplement: its reference, its date (ISO 8601), its vote.
+
+    ``signed`` are the ids of the members that have signed it, there or in an earlier supplement.
+    """
+
+    reference: str
+    date: str
+    round_id: str
+    signed: Sequence[str]
+
+
+@dataclass(frozen=True)
 class LetterView:
     """A letter: what it is composed from and what has been published, newest first.
 
@@ -84,6 +97,7 @@ class LetterView:
     created_at: datetime
     abandoned_at: datetime | None
     revisions: tuple[RevisionSummary, ...]
+    supplements: Supplemented | None = None
 
     @property
     def latest(self) -> RevisionSummary | None:
@@ -123,6 +137,20 @@ def create_letter(
         brief = briefs.from_json(brief)
     names = members.association(session).names
     composition = compose(brief, names, clauses_now(session), on=act.at.date())
+    return add_letter(session, act, campaign_id, brief, composition.document, origins=composition.origins)
+
+
+def add_letter(
+    session: Session,
+    act: Act,
+    campaign_id: str,
+    brief: briefs.Brief,
+    document: Document,
+    *,
+    origins: Mapping[str, str],
+    supplements: Supplemented | None = None,
+) -> LetterView:
+    """The campaign's next letter, with *document* as its working copy (for this room; no access check)."""
     number = session.scalar(sa.select(sa.func.max(Letter.number)).where(Letter.campaign_id == campaign_id))
     letter = Letter(
         id=new_id(),
@@ -131,7 +159,8 @@ def create_letter(
         languages=list(brief.languages),
         prevails=brief.prevails,
         brief=brief.as_json(),
-        origins=dict(composition.origins),
+        origins=dict(origins),
+        supplements=asdict(supplements) if supplements else None,
         created_at=act.at,
         created_by=act.person_id,
     )
@@ -142,7 +171,7 @@ def create_letter(
             WorkingText(
                 letter_id=letter.id,
                 language=language,
-                text=editing.write(composition.document, language),
+                text=editing.write(document, language),
                 version=1,
                 saved_at=act.at,
                 saved_by=act.person_id,
@@ -225,6 +254,7 @@ def save_texts(
     row = db.lock(session, Letter, letter_id)
     view = _view(session, row)
     require_alive(view)
+    require_own_text(view)
     for language, theirs in _working_copy(session, view).items():
         mine = _normal(texts.get(language, theirs.text))
         if mine == theirs.text:
@@ -303,6 +333,7 @@ def add_revision(
     session: Session, act: Act, view: LetterView, document: Document, *, note: str, kind: RevisionKind
 ) -> RevisionView:
     """The next revision of a letter that is held (for this room; who may, and what, is checked before)."""
+    require_own_text(view)
     row = Revision(
         id=new_id(),
         letter_id=view.id,
@@ -437,6 +468,17 @@ def require_alive(view: LetterView) -> None:
         raise Conflict(say("This letter was given up; nothing in it can be changed any more."))
 
 
+def require_own_text(view: LetterView) -> None:
+    """Stop where the letter is a supplement that has its text: who joins signs what the others signed."""
+    if view.supplements and view.revisions:
+        raise Conflict(
+            say(
+                "A supplement has the very text of %(reference)s. For other words, write a new letter.",
+                reference=view.supplements.reference,
+            )
+        )
+
+
 def _normal(text: str) -> str:
     """Line ends as they are stored: browsers send CR LF."""
     return text.replace("\r\n", "\n").replace("\r", "\n")
@@ -494,6 +536,7 @@ def _view(session: Session, row: Letter) -> LetterView:
         created_at=row.created_at,
         abandoned_at=row.abandoned_at,
         revisions=_summaries(session, row.id),
+        supplements=Supplemented(**row.supplements) if row.supplements else None,
     )
 
 
