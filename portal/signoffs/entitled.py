@@ -25,10 +25,17 @@ from portal.works import service as works
 Rule = str | Mapping[str, Any]
 
 
-def roll_now(session: Session, campaign_id: str) -> tuple[RollLine, ...]:
-    """The members that have joined, each with its latest works submission, as the roll would be."""
+def roll_now(session: Session, letter: drafting.LetterView) -> tuple[RollLine, ...]:
+    """The members that have joined, each with its latest works submission, as the roll would be.
+
+    For a supplement only those that have not signed the letter: one company, one voice.
+    """
+    campaign_id = letter.campaign_id
+    signed = set(letter.supplements.signed if letter.supplements else ())
     joined = sorted(
-        one.member_id for one in campaigns.participants(session, campaign_id) if one.state == "joined"
+        one.member_id
+        for one in campaigns.participants(session, campaign_id)
+        if one.state == "joined" and one.member_id not in signed
     )
     lines = []
     for member in members.roll_members(session, joined):

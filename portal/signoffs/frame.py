@@ -24,6 +24,7 @@ from portal.kernel.sentence import Sentence
 from portal.members import naming
 from portal.members import service as members
 from portal.signoffs import coalition
+from portal.signoffs.model import Round
 from portal.signoffs.values import RollLine
 from portal.works import service as works
 
@@ -56,8 +57,13 @@ def frame_now(session: Session, act: Act, letter: LetterView, lines: Iterable[Ro
     RFC 3339, sha256, note); texts by language. Where there are any, pictures
     (`portal.paper.pictures.described`): ``logo`` and ``stamp`` of the association, ``picture`` of an exhibit.
     Where the brief has them, ``paper``, ``translation`` and ``coalition`` too
-    (`portal.signoffs.coalition.bind`).
+    (`portal.signoffs.coalition.bind`). A supplement has the frame of its letter, without those who stand
+    out there, and ``supplements`` (reference, date).
     """
+    if first := letter.supplements:
+        same = dict(session.get_one(Round, first.round_id).frame)
+        same.pop("coalition", None)
+        return {**same, "supplements": {"reference": first.reference, "date": first.date}}
     bound = coalition_now(session, letter, lines)
     campaign = campaigns.get(session, act, letter.campaign_id)
     association = members.association(session)

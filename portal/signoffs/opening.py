@@ -78,7 +78,7 @@ def open_round(
     # Held, so that nobody leaves, and addressee and exhibits stay, between our reading and our writing.
     campaigns.hold(session, drafting.letter_of(session, letter_id).campaign_id)
     letter = drafting.hold(session, letter_id)
-    lines = roll_now(session, letter.campaign_id)
+    lines = roll_now(session, letter)
     bound = bound_rule(rule, lines)
     if not 1 <= officers_needed <= MAX_OFFICERS:
         raise Invalid([Problem("officers_needed", say("At least one officer countersigns, 20 at most."))])

@@ -31,6 +31,8 @@ from portal.web.written import reader_zone
 
 WEEKS: Final = timedelta(weeks=2)
 """How long a vote is open unless staff says otherwise."""
+NO_QUORUM: Final = {"kind": "count", "at_least": 1}
+"""The rule of a supplement unless staff says otherwise: whoever approves, joins."""
 
 
 @route(bp, "/drafts/<letter_id>/rounds", Permission.countersignature_read)
@@ -53,10 +55,10 @@ def open_(letter_id: str) -> ResponseReturnValue:
     """Set the conditions, see what they mean, open the vote."""
     act = current_act()
     letter = db.read(drafting.letter, act, letter_id=letter_id)
-    lines = db.read(lambda session, _act: roll_now(session, letter.campaign_id), act)
+    lines = db.read(lambda session, _act: roll_now(session, letter), act)
     five = datetime.now(reader_zone()).replace(hour=17, minute=0, second=0, microsecond=0)
     form = RoundForm(deadline=five + WEEKS)
-    sheet = _read(form, lines)
+    sheet = _read(form, lines, supplement=letter.supplements is not None)
     if sheet.rule is not None and sheet.complete and "open" in request.form:
         terms = vars(form.chosen)
         try:
@@ -82,12 +84,13 @@ class _Sheet:
     status: int = 422
 
 
-def _read(form: RoundForm, lines: tuple[RollLine, ...]) -> _Sheet:
+def _read(form: RoundForm, lines: tuple[RollLine, ...], *, supplement: bool) -> _Sheet:
     """The sheet after the button that was pressed; one that changes the conditions has no complaints yet."""
     categories = sorted({line.category for line in lines})
     given = {name: request.form.getlist(name) for name in request.form}
     tree = rule_editing.read(given)
-    sheet = _Sheet(tree if tree and tree.is_group else rule_editing.preset("two thirds", ()))
+    usual = rule_editing.from_rule(NO_QUORUM) if supplement else rule_editing.preset("two thirds", ())
+    sheet = _Sheet(tree if tree and tree.is_group else usual)
     sheet.complete = request.method == "GET" or form.validate()
     start, do = request.form.get("start", ""), request.form.get("do", "")
     if start in PRESETS:

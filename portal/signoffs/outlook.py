@@ -130,7 +130,7 @@ def outlook(
     """What opening would mean now. Changes nothing. Raises `Invalid` for a bad rule."""
     require(act, Permission.round_open)
     letter = drafting.letter(session, act, letter_id=letter_id)
-    lines = roll_now(session, letter.campaign_id)
+    lines = roll_now(session, letter)
     bound = bound_rule(rule, lines)
     around = frame.frame_now(session, act, letter, lines)
     facts = facts_now(
