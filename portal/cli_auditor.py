@@ -21,7 +21,7 @@ EVIDENCE: Final = (
     *("heard_answer", "heard_outcome", "correction", "amendment", "objection"),
     *("countersigning", "countersignature"),
     *("letter_issue", "letter_edition", "letter_archival_copy", "letter_number"),
-    *("delivery", "response"),
+    *("letter_notice", "delivery", "response", "stage_move", "negotiation_mandate", "negotiation_opinion"),
 )
 """Tables that are seen whole. A new table is not seen before it is named here."""
 

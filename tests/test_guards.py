@@ -29,6 +29,8 @@ KEPT = {
     # what was voted on, and what went out
     *("revision", "revision_reading", "works_submission", "works_submitted_row", "exhibit"),
     *("letter_number", "letter_issue", "letter_edition", "letter_archival_copy", "delivery", "response"),
+    # what came after
+    *("letter_notice", "stage_move", "inquiry_exhibit", "negotiation_mandate", "negotiation_opinion"),
 }
 
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id, Instant, Json, choice
+from portal.db import Base, Id, Instant, Json, append_only, choice
 
 
 class Stage(StrEnum):
@@ -84,3 +84,18 @@ class Participation(Base):
     reason: Mapped[str | None] = mapped_column(sa.Text, comment="why declined or left, in the member's words")
 
     __table_args__ = (sa.Index("ix_participation_member_id", "member_id"),)
+
+
+class StageMove(Base):
+    """What took a campaign to a stage. A stage that was left does not come back, so there is one for each."""
+
+    __tablename__ = "stage_move"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    stage: Mapped[Stage] = mapped_column(choice(Stage, "stage"), primary_key=True)
+    reason: Mapped[str] = mapped_column(sa.Text, comment="what moved it, in staff's words; for staff")
+    at: Mapped[datetime] = mapped_column(Instant)
+    moved_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+
+
+append_only(StageMove.__table__)

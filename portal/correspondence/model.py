@@ -1,4 +1,4 @@
-"""Deliveries of a letter, responses to it, and members' inquiries. Private to this room."""
+"""Deliveries of a letter, responses to it, members' inquiries and mandates. Private to this room."""
 
 from __future__ import annotations
 
@@ -54,6 +54,14 @@ INQUIRY_STEPS: Final = {
 }
 
 
+class Sight(StrEnum):
+    """What members see: how the demands stand; deliveries and staff's summaries too; the files too."""
+
+    standing = "standing"
+    summaries = "summaries"
+    files = "files"
+
+
 class Delivery(Base):
     """One dispatch of an issued letter by one channel; a fact with its evidence."""
 
@@ -76,6 +84,10 @@ class Delivery(Base):
     )
     confirmed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its arrival was confirmed")
     failed_at: Mapped[datetime | None] = mapped_column(Instant)
+    slip_digest: Mapped[str | None] = mapped_column(
+        Digest, comment="of the file that shows it left", info=KEPT
+    )
+    slip_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of that file as given")
 
 
 class Response(Base):
@@ -115,11 +127,62 @@ class Inquiry(Base):
     answered_at: Mapped[datetime | None] = mapped_column(Instant)
 
 
+class InquiryExhibit(Base):
+    """A file that a member gave with its inquiry; no exhibit of the campaign, which all members see."""
+
+    __tablename__ = "inquiry_exhibit"
+
+    inquiry_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("inquiry.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
+    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=KEPT)
+    file_name: Mapped[str] = mapped_column(sa.String(255), comment="as given")
+
+
+class MembersSight(Base):
+    """What a campaign's members see of its correspondence; without a row, everything."""
+
+    __tablename__ = "correspondence_sight"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    sight: Mapped[Sight] = mapped_column(choice(Sight, "sight"))
+
+
+class Mandate(Base):
+    """A member gives the mandate to negotiate, or revokes it; its latest act stands."""
+
+    __tablename__ = "negotiation_mandate"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"))
+    given: Mapped[bool] = mapped_column(comment="false: revoked")
+    words: Mapped[str] = mapped_column(sa.Text, comment="of the mandate, as they were on the screen")
+    at: Mapped[datetime] = mapped_column(Instant)
+    placed_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+
+
+class Opinion(Base):
+    """Counsel says whether just these members may negotiate together; the latest stands."""
+
+    __tablename__ = "negotiation_opinion"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
+    circle: Mapped[str] = mapped_column(Digest, comment="of the ids of the members whose mandate stood")
+    cleared: Mapped[bool] = mapped_column(comment="false: refused")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="in counsel's words")
+    at: Mapped[datetime] = mapped_column(Instant)
+    decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+
+
+append_only(InquiryExhibit.__table__)
+append_only(Mandate.__table__)
+append_only(Opinion.__table__)
 append_only(Response.__table__)
 append_only(
     Delivery.__table__,
     but=(
-        *("state", "tracking", "note", "proof_digest", "proof_name"),
+        *("state", "tracking", "note", "proof_digest", "proof_name", "slip_digest", "slip_name"),
         *("dispatched_at", "dispatched_by", "confirmed_at", "failed_at"),
     ),
 )

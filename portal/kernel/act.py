@@ -175,6 +175,7 @@ class Permission(StrEnum):
     letter_issue = "letters:letter:issue"
     letter_publish = "letters:letter:publish"
     letter_withdraw = "letters:letter:withdraw"
+    name_withdraw = "letters:name:withdraw"
     record_read = "letters:record:read"
     # correspondence
     correspondence_read = "correspondence:delivery:read"
@@ -182,6 +183,7 @@ class Permission(StrEnum):
     response_record = "correspondence:response:record"
     inquiry_raise = "correspondence:inquiry:raise"
     inquiry_handle = "correspondence:inquiry:handle"
+    mandate_give = "correspondence:mandate:give"
     # api
     token_manage = "api:token:manage"  # noqa: S105 - a permission
     webhook_manage = "api:webhook:manage"
@@ -351,6 +353,7 @@ POLICY: dict[Permission, Rule] = {
     Permission.letter_issue: Rule(_CASE, FRESH),
     Permission.letter_publish: Rule(_CASE),
     Permission.letter_withdraw: Rule(_CASE, FRESH),
+    Permission.name_withdraw: Rule(frozenset({Role.signatory}), FRESH),
     Permission.record_read: Rule(STAFF_ROLES),
     # correspondence
     Permission.correspondence_read: Rule(_EVERYONE),
@@ -358,6 +361,7 @@ POLICY: dict[Permission, Rule] = {
     Permission.response_record: Rule(_CASE),
     Permission.inquiry_raise: Rule(frozenset({Role.contributor, Role.signatory, Role.manager})),
     Permission.inquiry_handle: Rule(_CASE | {Role.counsel}),
+    Permission.mandate_give: Rule(frozenset({Role.signatory}), FRESH),
     # api
     Permission.token_manage: Rule(frozenset({Role.administrator}), FRESH),
     Permission.webhook_manage: Rule(frozenset({Role.administrator}), FRESH),

@@ -98,6 +98,19 @@ class Sentence:
         return {"msgid": self.msgid, "params": values, "plural": self.plural, "n": self.n}
 
 
+@dataclass(frozen=True)
+class _InLanguages(Sentence):
+    texts: Mapping[str, str] = field(default_factory=dict)
+
+    def render(self, language: str) -> str:
+        return str(text_in(self.texts, language))
+
+
+def in_languages(texts: Mapping[str, str]) -> Sentence:
+    """Words that are there by language already, as a part of a sentence; not to be kept as JSON."""
+    return _InLanguages("", texts=texts)
+
+
 def _plain(value: object) -> object:
     if isinstance(value, Sentence):
         return value.as_json()

@@ -31,6 +31,18 @@ TRANSITIONS: Final = {
 }
 
 
+STANDING: Final = frozenset({IssueState.sealed, IssueState.published})
+"""The states of a letter that is out, and holds."""
+
+
+class NoticeKind(StrEnum):
+    """What an entry under a letter says."""
+
+    correction = "correction"
+    withdrawal = "withdrawal"
+    unnaming = "unnaming"
+
+
 class LetterNumber(Base):
     """The last reference number given in a year; its row is locked by whoever takes the next."""
 
@@ -142,3 +154,29 @@ class ArchivalCopy(Base):
 
 
 append_only(ArchivalCopy.__table__)
+
+
+class Notice(Base):
+    """An entry of the register under an issued letter, which itself stays as it is."""
+
+    __tablename__ = "letter_notice"
+
+    issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
+    kind: Mapped[NoticeKind] = mapped_column(choice(NoticeKind, "notice_kind"))
+    text: Mapped[Any] = mapped_column(Json, comment="staff's words by language; shown to whoever verifies")
+    members: Mapped[Any] = mapped_column(Json, comment="ids of those it is about, as in the full record")
+    at: Mapped[datetime] = mapped_column(Instant)
+    entered_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+
+
+append_only(Notice.__table__)
+
+
+class Embargo(Base):
+    """When a sealed letter is published, and not before."""
+
+    __tablename__ = "letter_embargo"
+
+    issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), primary_key=True)
+    until: Mapped[datetime] = mapped_column(Instant)

@@ -44,7 +44,7 @@ _OF_NO_PERSON = """
     member.names oidc_provider.name reminder.people response.from_text response.file_name roll_entry.names
     works_column.name works_row.title works_row.title_ja works_row.title_en works_staged_row.title
     works_staged_row.title_ja works_staged_row.title_en works_submitted_row.title works_submitted_row.title_ja
-    works_submitted_row.title_en works_upload.file_name
+    works_submitted_row.title_en works_upload.file_name delivery.slip_name inquiry_exhibit.file_name
 """
 _ERASED_BY_THEIR_ROOMS = """
     authority.verified_name invitation.email invitation.email_key invitation.name invitation.title
