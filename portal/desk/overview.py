@@ -119,7 +119,11 @@ def current_letter(session: Session, act: Act, campaign_id: str) -> drafting.Let
 
     One that was given up does not count. Whoever begins the next letter does not lose sight of the vote.
     """
-    found = drafting.letters_of(session, act, campaign_id=campaign_id)
+    found = [
+        one
+        for one in drafting.letters_of(session, act, campaign_id=campaign_id)
+        if not (one.supplements and act.member_id in one.supplements.signed)  # asks nothing of who has signed
+    ]
     alive = sorted((one for one in found if one.abandoned_at is None), key=lambda one: -one.number)
     return next((one for one in alive if _is_under_way(session, one.id)), alive[0] if alive else None)
 

@@ -536,8 +536,13 @@ def _view(session: Session, row: Letter) -> LetterView:
         created_at=row.created_at,
         abandoned_at=row.abandoned_at,
         revisions=_summaries(session, row.id),
-        supplements=Supplemented(**row.supplements) if row.supplements else None,
+        supplements=_supplemented(session, row.supplements) if row.supplements else None,
     )
+
+
+def _supplemented(session: Session, stored: Mapping[str, Any]) -> Supplemented:
+    """A company that signed under an entry that was merged since has signed all the same."""
+    return Supplemented(**{**stored, "signed": sorted(members.with_merged(session, stored["signed"]))})
 
 
 @db.once

@@ -330,6 +330,15 @@ def find_by_slug(session: Session, slugs: Iterable[str]) -> Mapping[str, str]:
     return {slug: member_id for slug, member_id in rows if slug}
 
 
+def with_merged(session: Session, member_ids: Iterable[str]) -> set[str]:
+    """These ids, and those of the entries that they were merged into since."""
+    found, new = set[str](), set(member_ids)
+    while new:
+        found |= new
+        new = set(session.scalars(sa.select(Merged.into_id).where(Merged.member_id.in_(new)))) - found
+    return found
+
+
 def roll_members(session: Session, member_ids: Iterable[str]) -> tuple[RollMember, ...]:
     """The members as a round freezes them in its roll, in the order of *member_ids*.
 

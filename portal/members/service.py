@@ -89,6 +89,7 @@ from portal.members.registry import (
     same_name,
     set_association,
     taken_names,
+    with_merged,
 )
 from portal.members.reminders import VOTE_LAST_DAY, read_days, vote_most, vote_schedule
 from portal.members.reminders import schedule as reminder_days
@@ -249,6 +250,7 @@ __all__ = [
     "waiting_claims",
     "warn",
     "where_now",
+    "with_merged",
     "with_signatory",
     "withdraw_authority",
     "write_members_csv",
