@@ -326,9 +326,10 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
 
 
 def _long_work(house: House) -> dict[str, Handler]:
+    from portal.correspondence import casefile
     from portal.desk import tables
     from portal.errands import service as errands
-    from portal.letters import archiving, bundling, drafts
+    from portal.letters import archiving, bundling, drafts, embargo
     from portal.works import background as works
     from portal.works import changes, exports
     from portal.works import service as lists
@@ -338,6 +339,7 @@ def _long_work(house: House) -> dict[str, Handler]:
 
     return {
         archiving.ARCHIVE: archive,
+        embargo.PUBLISH: embargo.publisher,
         lists.INDEX: lists.indexer,
         lists.TELL: lists.tell_of_claims,
         errands.DO: errands.doer(
@@ -350,6 +352,7 @@ def _long_work(house: House) -> dict[str, Handler]:
                 exports.EXPORT: exports.exporter(house.passing),
                 changes.CHANGES: changes.writer(house.passing),
                 bundling.BUNDLE: bundling.bundler(house),
+                casefile.CASE_FILE: casefile.filer(house),
                 drafts.DRAFT: drafts.drafter(house),
                 tables.TABLES: tables.tabler(house.passing),
             }

@@ -39,6 +39,8 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "audit.vkey": "the key that the log is checked with",
     "correspondence.letter": "published letters are public",
     "correspondence.letter_pdf": "published letters are public",
+    "correspondence.press_kit": "published letters are public",
+    "correspondence.press_statement": "published letters are public",
     "correspondence.published": "published letters are public",
     "desk.home": "the first page; signed in, it is one's own home",
     "desk.privacy": "whoever has an account, or is asked to, may know what is kept of them",

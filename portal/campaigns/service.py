@@ -21,6 +21,7 @@ from portal.campaigns.model import (
     Participation,
     ParticipationState,
     Stage,
+    StageMove,
 )
 from portal.kernel import folding
 from portal.kernel.act import Act, Permission, Role, new_id, require
@@ -47,6 +48,7 @@ __all__ = [
     "hold",
     "invite_members",
     "joined_campaigns",
+    "ladder",
     "leave",
     "list_for",
     "may_answer",
@@ -89,6 +91,15 @@ class Participant:
     invited_at: datetime
     answered_at: datetime | None
     reason: str | None
+
+
+@dataclass(frozen=True)
+class Rung:
+    """A stage, when (UTC) the campaign reached it, and what moved it there."""
+
+    stage: Stage
+    at: datetime | None = None
+    reason: str = ""
 
 
 # --- set up ---------------------------------------------------------------------------------------
@@ -143,13 +154,31 @@ def edit(
     return _view(row)
 
 
-def move_stage(session: Session, act: Act, *, campaign_id: str, stage: Stage) -> CampaignView:
-    """Take the dispute one stage further. Raises `Conflict` for a step the ladder does not have."""
+def move_stage(
+    session: Session, act: Act, *, campaign_id: str, stage: Stage, reason: str = ""
+) -> CampaignView:
+    """Take the dispute one stage further; *reason* says what moved it.
+
+    Raises `Conflict` for a step the ladder does not have.
+    """
     require(act, Permission.stage_move)
     row = db.lock(session, Campaign, campaign_id)
     before, row.stage = row.stage, move(STAGES, row.stage, stage, say("The campaign"))
+    session.add(
+        StageMove(campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id)
+    )
     log.append(session, act, "campaigns:stage:moved", row.id, {"from": before.value, "to": row.stage.value})
     return _view(row)
+
+
+def ladder(session: Session, act: Act, *, campaign_id: str) -> tuple[Rung, ...]:
+    """All stages in their order, with when and why the campaign reached them; for staff."""
+    require(act, Permission.board_read)
+    campaign = get(session, act, campaign_id)
+    moves = session.scalars(sa.select(StageMove).where(StageMove.campaign_id == campaign_id))
+    reached = {one.stage: Rung(one.stage, one.at, one.reason) for one in moves}
+    reached[Stage.outreach] = Rung(Stage.outreach, campaign.created_at)
+    return tuple(reached.get(stage, Rung(stage)) for stage in Stage)
 
 
 # --- who takes part -------------------------------------------------------------------------------

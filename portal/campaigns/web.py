@@ -144,6 +144,7 @@ class StageForm(Form):
     """The next stage."""
 
     stage = SelectField(_l("Next stage"))
+    reason = TextAreaField(_l("What moved it"), validators=[Optional(), Length(max=2000)])
 
 
 @route(bp, "/campaigns", Permission.campaign_read)
@@ -202,11 +203,6 @@ def show(campaign_id: str) -> ResponseReturnValue:
     own = next((one for one in everyone if one.member_id == act.member_id), None)
     visible = everyone if act.is_staff else ()
     registry = db.read(lambda s, _a: members.roll_members(s, [one.member_id for one in visible]), act)
-    stage_form = StageForm()
-    after = STAGES[campaign.stage]
-    stage_form.stage.choices = [
-        (one.value, STAGE_WORDS[one].render(act.language)) for one in Stage if one in after
-    ]
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
@@ -216,21 +212,39 @@ def show(campaign_id: str) -> ResponseReturnValue:
         may_answer=service.may_answer(act),
         form=AnswerForm(),
         leave_form=LeaveForm(),
-        stage_form=stage_form,
         stages=STAGE_WORDS,
         words=PARTICIPATION_WORDS,
         order=naming.rule_sentence(campaign.order_rule),
     )
 
 
+@route(bp, "/campaigns/<campaign_id>/stages", Permission.board_read)
+def ladder(campaign_id: str) -> ResponseReturnValue:
+    """The stages, and what moved the campaign to each."""
+    return _ladder_page(campaign_id, StageForm())
+
+
+def _ladder_page(campaign_id: str, form: StageForm) -> str:
+    act = current_act()
+    campaign = db.read(service.get, act, campaign_id)
+    after = [one for one in Stage if one in STAGES[campaign.stage]]
+    form.stage.choices = [(one.value, STAGE_WORDS[one].render(act.language)) for one in after]
+    rungs = db.read(service.ladder, act, campaign_id=campaign_id)
+    return render_template(
+        "campaigns/ladder.html", campaign=campaign, rungs=rungs, form=form, stages=STAGE_WORDS
+    )
+
+
 @route(bp, "/campaigns/<campaign_id>/stage", Permission.stage_move, methods=("POST",))
 def stage(campaign_id: str) -> ResponseReturnValue:
     """Move the campaign on."""
-    chosen = request.form.get("stage", "")
-    if chosen not in set(Stage):
-        raise Invalid([], say("Choose the next stage."))
-    db.run(service.move_stage, current_act(), campaign_id=campaign_id, stage=Stage(chosen))
-    return done(say("The campaign has moved on."), "campaigns.show", campaign_id=campaign_id)
+    form = StageForm()
+    form.stage.choices = [one.value for one in Stage]
+    if not form.validate_on_submit():
+        return _ladder_page(campaign_id, form), 422
+    chosen, reason = Stage(form.stage.data), form.reason.data or ""
+    db.run(service.move_stage, current_act(), campaign_id=campaign_id, stage=chosen, reason=reason)
+    return done(say("The campaign has moved on."), "campaigns.ladder", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/invite", Permission.campaign_invite, methods=("GET", "POST"))

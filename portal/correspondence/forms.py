@@ -5,13 +5,23 @@ from __future__ import annotations
 from typing import Any
 
 from flask_babel import lazy_gettext as _l
-from flask_wtf.file import FileField
-from wtforms import DateTimeLocalField, Field, RadioField, SelectField, StringField, TextAreaField
+from flask_wtf.file import FileField, MultipleFileField
+from wtforms import (
+    DateField,
+    DateTimeLocalField,
+    Field,
+    HiddenField,
+    RadioField,
+    SelectField,
+    StringField,
+    TextAreaField,
+)
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal.correspondence.clock import Assessment, Demand
-from portal.correspondence.model import Channel
-from portal.web.requests import Form, a_year_in_reach
+from portal.correspondence.model import Channel, Sight
+from portal.kernel.act import Permission
+from portal.web.requests import Form, ProofForm, a_year_in_reach
 
 CHANNEL_WORDS: dict[str, Any] = {
     Channel.email: _l("E-mail"),
@@ -41,6 +51,7 @@ class DispatchForm(Form):
 
     at = DateTimeLocalField(_l("When it left"), [InputRequired(), a_year_in_reach])
     tracking = StringField(_l("Tracking number"), [Optional(), Length(max=200)])
+    slip = FileField(_l("Proof of dispatch (posting slip, sent mail, screenshot)"))
 
 
 class ConfirmForm(Form):
@@ -96,9 +107,78 @@ class InquiryForm(Form):
         _l("What was seen, and which of your works it touches"), [InputRequired(), Length(max=8_000)]
     )
     url = StringField(_l("Address of the output"), [Optional(), Length(max=2_000)])
+    exhibits = MultipleFileField(_l("Exhibits"))
 
 
 class AnswerForm(Form):
     """The answer to a member's inquiry."""
 
     answer = TextAreaField(_l("The answer"), [InputRequired(), Length(max=8_000)])
+
+
+class SightForm(Form):
+    """What members see of the correspondence."""
+
+    sight = RadioField(
+        _l("Members see"),
+        choices=[
+            (Sight.standing.value, _l("only how each demand stands")),
+            (Sight.summaries.value, _l("also the deliveries, and the summaries of responses")),
+            (Sight.files.value, _l("also the files")),
+        ],
+    )
+
+
+class FollowUpForm(Form):
+    """A letter that asks again."""
+
+    deadline = DateField(_l("New deadline for what is not met"), [InputRequired(), a_year_in_reach])
+
+
+class MandateForm(ProofForm):
+    """A mandate to negotiate is given, or revoked."""
+
+    permission = Permission.mandate_give
+
+
+class OpinionForm(Form):
+    """Counsel's opinion on the circle of members that was shown."""
+
+    circle = HiddenField()
+    decision = RadioField(
+        _l("Under competition law"),
+        [InputRequired()],
+        choices=[
+            ("cleared", _l("these members may negotiate together")),
+            ("refused", _l("these members may not negotiate together")),
+        ],
+    )
+    reason = TextAreaField(_l("Reason"), [InputRequired(), Length(max=8_000)])
+
+
+class EmbargoForm(Form):
+    """When a letter is published."""
+
+    until = DateTimeLocalField(_l("Publish at"), [InputRequired(), a_year_in_reach])
+
+
+class NoticeForm(ProofForm):
+    """A supplement in the register: a correction, or that members withdrew."""
+
+    permission = Permission.letter_withdraw
+    kind = RadioField(
+        _l("Kind of entry"),
+        [InputRequired()],
+        choices=[
+            ("withdrawal", _l("Members have withdrawn")),
+            ("correction", _l("Something is to be corrected")),
+        ],
+    )
+    text_ja = TextAreaField(_l("Its words in Japanese"), [Optional(), Length(max=2_000)])
+    text_en = TextAreaField(_l("Its words in English"), [Optional(), Length(max=2_000)])
+
+
+class NameForm(ProofForm):
+    """A company takes its name off the public page."""
+
+    permission = Permission.name_withdraw

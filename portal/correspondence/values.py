@@ -7,7 +7,15 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from portal.correspondence.clock import Assessment, Standing
-from portal.correspondence.model import Channel, Delivery, DeliveryState, Inquiry, InquiryState, Response
+from portal.correspondence.model import (
+    Channel,
+    Delivery,
+    DeliveryState,
+    Inquiry,
+    InquiryState,
+    Response,
+    Sight,
+)
 from portal.kernel.act import Act
 from portal.letters.service import IssueView
 
@@ -22,7 +30,10 @@ class Attachment:
 
 @dataclass(frozen=True)
 class DeliveryView:
-    """One delivery. Times are UTC; ``note`` is for staff and None to members."""
+    """One delivery. Times are UTC; ``note`` and ``dispatched_by`` (a person's id) are None to members.
+
+    ``slip`` shows that it left, ``proof`` that it arrived.
+    """
 
     id: str
     issue_id: str
@@ -36,6 +47,8 @@ class DeliveryView:
     dispatched_at: datetime | None
     confirmed_at: datetime | None
     failed_at: datetime | None
+    slip: Attachment | None
+    dispatched_by: str | None
 
 
 @dataclass(frozen=True)
@@ -84,27 +97,30 @@ class CorrespondenceView:
     campaign_id: str
     issues: tuple[IssueCorrespondence, ...]
     inquiries: tuple[InquiryView, ...]
+    sight: Sight
+    """What the campaign lets members see."""
 
 
-def _attachment(name: str | None, digest: str | None) -> Attachment | None:
-    return Attachment(name or digest, digest) if digest else None
+def _attachment(name: str | None, digest: str | None, sight: Sight) -> Attachment | None:
+    return Attachment(name or digest, digest) if digest and sight is Sight.files else None
 
 
-def delivery_view(act: Act, row: Delivery) -> DeliveryView:
+def delivery_view(act: Act, row: Delivery, sight: Sight = Sight.files) -> DeliveryView:
     """A row as the act may see it."""
     return DeliveryView(
         row.id, row.issue_id, row.channel, row.state, row.to_text, row.tracking,
-        row.note if act.is_staff else None, _attachment(row.proof_name, row.proof_digest),
+        row.note if act.is_staff else None, _attachment(row.proof_name, row.proof_digest, sight),
         row.prepared_at, row.dispatched_at, row.confirmed_at, row.failed_at,
+        _attachment(row.slip_name, row.slip_digest, sight), row.dispatched_by if act.is_staff else None,
     )  # fmt: skip
 
 
-def response_view(row: Response) -> ResponseView:
+def response_view(row: Response, sight: Sight = Sight.files) -> ResponseView:
     """A row, frozen."""
     assessed = {int(number): Assessment(value) for number, value in row.assessed.items()}
     return ResponseView(
         row.id, row.issue_id, row.received_at, row.from_text, row.summary,
-        _attachment(row.file_name, row.file_digest), assessed,
+        _attachment(row.file_name, row.file_digest, sight), assessed,
     )  # fmt: skip
 
 

@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 from sqlalchemy.orm import Session
 
 from portal.correspondence import service as correspondence
-from portal.correspondence.service import IssueCorrespondence
 from portal.desk.overview import Board
 from portal.drafting import clearing, discussing
 from portal.kernel.act import Act, Permission
 from portal.kernel.sentence import Sentence, say, say_n
+from portal.letters import supplementing
 from portal.letters.service import IssueView
 from portal.members import service as members
 from portal.signoffs import recording
@@ -255,7 +255,7 @@ def _after_the_letter(session: Session, act: Act, board: Board) -> Iterable[Wait
         if one.issue.state in {"sealed", "published"} and not one.deliveries:
             sentence = say("%(reference)s is sealed and not delivered yet.", reference=reference)
             yield _to(board, sentence, where, label, Permission.delivery_record)
-        yield from _left(session, one.issue, found.issues)
+        yield from _left(session, one.issue)
         if overdue := sum(standing.overdue for standing in one.demands):
             sentence = say_n(
                 "%(n)s demand of %(reference)s is past its deadline.",
@@ -266,11 +266,9 @@ def _after_the_letter(session: Session, act: Act, board: Board) -> Iterable[Wait
             yield replace(_to(board, sentence, where, label, Permission.response_record), overdue=True)
 
 
-def _left(session: Session, issue: IssueView, issues: Iterable[IssueCorrespondence]) -> Iterable[Waiting]:
-    """Members that withdrew from the issued letter."""
-    gone = signoffs.withdrawn_since(session, issue.round_id)
-    # A further letter of the campaign is the answer to it.
-    if gone and not any(later.issue.reserved_at > gone[-1].at for later in issues):
+def _left(session: Session, issue: IssueView) -> Iterable[Waiting]:
+    """Members that withdrew from the issued letter, until a supplement says so."""
+    if gone := supplementing.unentered(session, issue):
         yield Waiting(
             say_n(
                 "%(n)s member has withdrawn from %(reference)s since it got its number.",

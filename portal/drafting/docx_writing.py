@@ -52,7 +52,10 @@ _w: Final = ElementMaker(namespace=W, nsmap={"w": W, "r": R})
 
 @dataclass(frozen=True)
 class About:
-    """What the file says of itself besides the text: the letter's number, its revision's, when published."""
+    """What the file says of itself besides the text: the letter's number, its revision's, when published.
+
+    Both numbers are 0 for a draft that is no revision, and does not come back to the portal.
+    """
 
     letter: int
     revision: int
@@ -62,6 +65,8 @@ class About:
 def write(document: Document, about: About) -> bytes:
     """The revision as .docx: all its languages, one after the other, each with its own header."""
     some = passages(document, about.revision)
+    if not about.revision:
+        some = tuple(one for one in some if one.kind is not PassageKind.guide)
     names = bookmarks(some)
     body = _Body(names)
     for number, language in enumerate(document.languages, 1):
@@ -240,7 +245,8 @@ def _separators() -> Iterator[Any]:
 
 def _header(subject: str, language: str, revision: int) -> Any:
     """The subject and the revision on the left, the page's number on the right."""
-    left = f"{say('Revision %(n)s', n=revision).render(language)} · {subject}"
+    what = say("Revision %(n)s", n=revision) if revision else say("Draft")
+    left = f"{what.render(language)} · {subject}"
     pages: list[Any] = []
     for name, before in (("PAGE", ""), ("NUMPAGES", " / ")):
         if before:

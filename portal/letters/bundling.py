@@ -62,7 +62,7 @@ def bundler(house: House) -> Work:
 
     def make(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
         progress.step(0)
-        issue, rehearsal, paths = db.read(_collect, act, issue_id=payload["issue_id"], house=house)
+        issue, rehearsal, paths = db.read(collect, act, issue_id=payload["issue_id"], house=house)
         # Their digests are in the README: so each is fetched twice, and never all are held at once.
         digests = {path: digest_bytes(paths[path]()) for path in sorted(paths)}
         text = bundle.readme(issue.reference, digests, rehearsal=rehearsal)
@@ -80,7 +80,7 @@ def bundler(house: House) -> Work:
     return make
 
 
-def _collect(
+def collect(
     session: Session, act: Act, *, issue_id: str, house: House
 ) -> tuple[IssueView, bool, dict[str, Fetch]]:
     """The issue, whether it is a rehearsal, and by path what fetches each file."""

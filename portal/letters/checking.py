@@ -84,6 +84,8 @@ class Checked:
             yield self.withdrawn.sentence.render(language)
             for one in self.withdrawn.named:
                 yield f"  {one.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(one.names.values()))}"
+        if self.entry:
+            yield from (said.render(language) for said in self.entry.sequel.sentences())
         for step in self.verdict.steps:
             title, seen = step_title(step.name).render(language), step.sentence.render(language)
             yield f"  {marks[step.outcome.value]} {title}: {seen}"
@@ -98,6 +100,7 @@ class Checked:
             "superseded_by": self.entry.successor if self.entry else None,
             "archival_copy": self.entry.copy.number if self.entry and self.entry.copy else None,
             "withdrawn_since": self.withdrawn.as_json() if self.entry else None,
+            "since": self.entry.sequel.as_json() if self.entry else None,
             "steps": [
                 {
                     "name": one.name.value,

@@ -13,6 +13,7 @@ from portal.kernel.act import Act
 from portal.kernel.errors import Conflict
 from portal.kernel.sentence import say
 from portal.letters import record as records
+from portal.letters import since
 from portal.letters.counted import counted
 from portal.letters.house import House
 from portal.members import naming
@@ -55,6 +56,8 @@ def record_of(
         others=others,
         counted=counted(session, act, frozen, listed, letter.languages),
     )
+    if "supplements" in frozen.frame:
+        full["supplements"] = since.supplemented(session, frozen.frame["supplements"])
     if reference is not None:
         refuse_hidden_names(full)
     return full, listed

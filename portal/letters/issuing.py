@@ -282,6 +282,8 @@ def _register(
             for view, _ in sealed
         },
     }
+    if "supplements" in full:
+        payload["supplements"] = full["supplements"]["reference"]
     log.append(session, act, ISSUED, issue_id, payload)
     if archived:
         archiving.plan(session, issue_id=issue_id, number=1, at=act.at + archiving.AFTER)

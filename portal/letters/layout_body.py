@@ -48,8 +48,21 @@ def part(letter: Printed, language: str) -> Iterator[Block]:
     yield from _prevails(letter, language)
 
 
+def _supplement(letter: Printed, language: str) -> Iterator[Text]:
+    """Above the text of a supplement: whose text it is, and how many stand behind it with these members."""
+    first, joining = letter.record["supplements"], letter.record["signatories"]["total"]
+    day = western(date.fromisoformat(first["date"]), language)
+    title = word("supplement", language, reference=first["reference"], date=day)
+    yield paragraph(title, language, style=serif(language, bold=True), before=4, after=2)
+    yield paragraph(word("supplement_joins", language), language, after=2)
+    counts = {"joining": joining, "withdrawn": first["withdrawn"], "total": first["before"] + joining}
+    yield paragraph(word("supplement_count", language, **counts), language)
+
+
 def _text(letter: Printed, language: str) -> Iterator[Block]:
     """The sections."""
+    if "supplements" in letter.record:
+        yield from _supplement(letter, language)
     texts = Marked(language)
     for number, section in enumerate(letter.record["sections"].get(language, ())):
         yield from _section(section, texts)

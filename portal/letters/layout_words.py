@@ -15,6 +15,22 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "date": {"en": "Date", "ja": "日付"},
     "delivery": {"en": "Delivery", "ja": "送付方法"},
     "subject": {"en": "Re:", "ja": "件名："},
+    "supplement": {
+        "en": "Supplement to the letter {reference} of {date}",
+        "ja": "{date}付書簡{reference}の追補",
+    },
+    "supplement_joins": {
+        "en": "The members who approved this supplement join that letter. Its text follows unchanged; no"
+        " deadline begins anew.",
+        "ja": "本追補を承認した会員は、同書簡に加わります。"
+        "以下は同書簡と同一の文面であり、期限に変更はありません。",
+    },
+    "supplement_count": {
+        "en": "Members joining: {joining}. Withdrawn so far: {withdrawn}. Behind the letter as of this"
+        " supplement: {total}.",
+        "ja": "今回加わる会員の数は{joining}、これまでに撤回した会員の数は{withdrawn}、本追補の時点で同書簡に"
+        "賛同する会員の数は{total}です。",
+    },
     "by_deadline": {"en": "By {date}.", "ja": "期限：{date}"},
     "page": {"en": "Page {page} of {pages}", "ja": "{page} / {pages} ページ"},
     "language_part": {"en": "English text", "ja": "日本語正文"},

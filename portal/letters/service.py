@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
@@ -17,7 +17,9 @@ from portal.kernel.dates import on
 from portal.kernel.errors import Conflict, NotFound
 from portal.kernel.sentence import Sentence, say
 from portal.kernel.states import move
-from portal.letters.model import TRANSITIONS, ArchivalCopy, Edition, Issue, IssueState
+from portal.letters import since
+from portal.letters.model import STANDING, TRANSITIONS, ArchivalCopy, Edition, Embargo, Issue, IssueState
+from portal.letters.sequel import Sequel
 from portal.letters.withdrawals import Withdrawn, of_edition
 from portal.members import service as members
 from portal.signoffs import counting
@@ -87,6 +89,17 @@ class IssueView:
     successor: str | None = None
     """The reference of the letter that has superseded it."""
 
+    @property
+    def stands(self) -> bool:
+        """Whether it is out, and neither withdrawn nor superseded."""
+        return self.state in STANDING
+
+    @property
+    def supplements(self) -> str | None:
+        """The reference of the letter that members join by this one, once it is sealed."""
+        first = self.editions[0].projection.get("supplements") if self.editions else None
+        return first["reference"] if first else None
+
 
 @dataclass(frozen=True)
 class RegisterEntry:
@@ -105,6 +118,7 @@ class RegisterEntry:
     """Which archival copy the file is; None: it is the original."""
     successor: str | None = None
     """The reference of the letter that has superseded it."""
+    sequel: Sequel = field(default_factory=Sequel)
 
 
 @dataclass(frozen=True)
@@ -118,6 +132,7 @@ class PublicLetter:
     association_names: Mapping[str, str]
     total: int
     state: str
+    supplements: str | None = None
 
 
 @dataclass(frozen=True)
@@ -127,15 +142,47 @@ class PublicLetterPage:
     projection: Mapping[str, Any]
     issue: IssueView
     withdrawn: Withdrawn
+    sequel: Sequel
+    embargo: datetime | None = None
+    """When it will be published; staff sees the page before."""
+
+    @property
+    def edition(self) -> EditionView:
+        """The public one."""
+        return next(one for one in self.issue.editions if one.edition == "public")
 
 
 # --- after sealing --------------------------------------------------------------------------------
 
 
 def publish(session: Session, act: Act, *, issue_id: str) -> IssueView:
-    """Put the public edition on the public page."""
+    """Put the public edition on the public page. Raises `Conflict`, also under an embargo."""
     require(act, Permission.letter_publish)
+    require_first_published(session, db.lock(session, Issue, issue_id))
+    if (until := embargo_of(session, issue_id)) is not None and act.at < until:
+        raise Conflict(say("The letter is under embargo. To publish it now, cancel the embargo first."))
     return _step(session, act, issue_id, IssueState.published)
+
+
+def embargo_of(session: Session, issue_id: str) -> datetime | None:
+    """When (UTC) a letter that waits for it is to be published. Access is the caller's."""
+    waits = sa.select(Embargo.until).join(Issue).where(Issue.id == issue_id, Issue.state == IssueState.sealed)
+    return session.scalar(waits)
+
+
+def require_first_published(session: Session, row: Issue) -> None:
+    """A supplement has its letter's text, so it would publish that too (for this room). Raises `Conflict`."""
+    first = view_of(session, row).supplements
+    if first and since.numbered(session, first).published_at is None:
+        raise Conflict(say("Publish %(reference)s first: this supplement has its text.", reference=first))
+
+
+def require_standing(view: IssueView) -> None:
+    """Raises `Conflict` for a letter that is not sealed yet, or no longer stands."""
+    if view.state == IssueState.reserved:
+        raise Conflict(say("The letter is not sealed yet; ask again in a minute."))
+    if not view.stands:
+        raise Conflict(say("%(reference)s no longer stands.", reference=view.reference))
 
 
 def withdraw(session: Session, act: Act, *, issue_id: str, reason: str, successor: str = "") -> IssueView:
@@ -162,7 +209,8 @@ def successors(session: Session, act: Act, *, issue_id: str) -> tuple[str, ...]:
     later = sa.select(Issue.reference).where(
         Issue.campaign_id == old.campaign_id,
         Issue.reserved_at > old.reserved_at,
-        Issue.state.in_((IssueState.sealed, IssueState.published)),
+        Issue.state.in_(STANDING),
+        Issue.id.not_in([one.id for one in since.supplements(session, old)]),
     )
     return tuple(session.scalars(later.order_by(Issue.reserved_at)))
 
@@ -314,7 +362,7 @@ def _register_entry(session: Session, row: Issue, found: Edition) -> RegisterEnt
     return RegisterEntry(
         row.id, row.reference, found.edition, row.state.value, row.end_reason, found.projection,
         found.projection["date"], row.published_at is not None, of_edition(session, row, found.edition),
-        successor=row.successor,
+        successor=row.successor, sequel=since.sequel_of(session, row, found.edition),
     )  # fmt: skip
 
 
@@ -331,7 +379,7 @@ def by_reference(session: Session, reference: str) -> RegisterEntry | None:
     entry = _register_entry(session, row, found)
     if entry.is_published:
         return entry
-    return replace(entry, end_reason=None, projection={}, withdrawn=Withdrawn())
+    return replace(entry, end_reason=None, projection={}, withdrawn=Withdrawn(), sequel=Sequel())
 
 
 def public_letters(session: Session) -> tuple[PublicLetter, ...]:
@@ -353,7 +401,26 @@ def public_letter(session: Session, reference: str) -> PublicLetterPage:
     found = session.get(Edition, (row.id, "public")) if row else None
     if row is None or found is None:
         raise NotFound
-    return PublicLetterPage(found.projection, view_of(session, row), of_edition(session, row, "public"))
+    return _page(session, row, found.projection)
+
+
+def as_if_published(session: Session, act: Act, *, issue_id: str) -> PublicLetterPage:
+    """What the public sees or would see, for whoever sees the issue. Raises `NotFound` until it is sealed."""
+    _, projection = edition(session, act, issue_id=issue_id, name="public")
+    page = _page(session, session.get_one(Issue, issue_id), projection)
+    return replace(page, embargo=embargo_of(session, issue_id))
+
+
+def sequel(session: Session, act: Act, *, issue_id: str, name: str) -> Sequel:
+    """What the holder of an edition is told of the time since; for staff. `NotFound` until it is sealed."""
+    require(act, Permission.record_read)
+    edition(session, act, issue_id=issue_id, name=name)
+    return since.sequel_of(session, session.get_one(Issue, issue_id), name)
+
+
+def _page(session: Session, row: Issue, projection: Mapping[str, Any]) -> PublicLetterPage:
+    withdrawn, after = of_edition(session, row, "public"), since.sequel_of(session, row, "public")
+    return PublicLetterPage(projection, view_of(session, row), withdrawn, after)
 
 
 def registered_files(session: Session) -> tuple[str, ...]:
@@ -372,6 +439,7 @@ def _public(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
         association_names=projection["association"]["names"],
         total=projection["signatories"]["total"],
         state=row.state.value,
+        supplements=projection.get("supplements", {}).get("reference"),
     )
 
 

@@ -26,6 +26,7 @@ from portal.letters import (
     letterhead_views,
     pictured,
     service,
+    supplementing,
     withdrawals,
 )
 from portal.letters.blueprint import bp, house
@@ -131,9 +132,23 @@ def _show(issue_id: str, form: WithdrawForm, problems: tuple[Problem, ...] = ())
         form.successor.choices = [("", _l("No other letter")), *((one, one) for one in later)]
     return render_template(
         "letters/show.html", issue=issue, editions=editions, withdraw=form, problems=problems, gone=gone,
-        holds=holds,
+        holds=holds, **(_since(issue_id) if issue.editions else {}),
         sealing=sealing if issue.state == "reserved" else None, now=act.at,
     )  # fmt: skip
+
+
+def _since(issue_id: str) -> dict[str, object]:
+    """What came after a sealed letter; a member is told what the public is."""
+    act = current_act()
+    page = db.read(service.as_if_published, act, issue_id=issue_id)
+    return {
+        "embargo": page.embargo,
+        "sequel": db.read(service.sequel, act, issue_id=issue_id, name="addressee")
+        if act.is_staff
+        else page.sequel,
+        "named": act.may(Permission.name_withdraw)
+        and db.read(supplementing.is_named, act, issue_id=issue_id),
+    }
 
 
 @route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))

@@ -7,7 +7,7 @@ names those that it names in print; of the others it only says how many there ar
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -15,9 +15,11 @@ from sqlalchemy.orm import Session
 
 from portal.kernel.act import Act, Permission, require
 from portal.kernel.errors import NotFound
-from portal.kernel.sentence import Sentence, say_n
+from portal.kernel.sentence import Sentence
+from portal.letters import since
 from portal.letters.model import Issue
 from portal.letters.record import SHOWN, Consent, Edition
+from portal.letters.sequel import have_withdrawn
 from portal.signoffs import counting
 from portal.signoffs.values import SignoffView
 
@@ -40,11 +42,7 @@ class Withdrawn:
     @property
     def sentence(self) -> Sentence:
         """That the letter has fewer members behind it than it says."""
-        return say_n(
-            "%(n)s member has withdrawn its approval since the letter got its number.",
-            "%(n)s members have withdrawn their approval since the letter got its number.",
-            self.total,
-        )
+        return have_withdrawn(self.total)
 
     def as_json(self) -> dict[str, Any]:
         """For programs; times in RFC 3339, UTC."""
@@ -81,7 +79,11 @@ def shown_in(edition: Edition, record: Mapping[str, Any], gone: Sequence[Signoff
 def of_edition(session: Session, row: Issue, edition: str) -> Withdrawn:
     """What whoever holds this edition is told (for this room)."""
     gone = counting.withdrawn_since(session, row.round_id)
-    return shown_in(Edition(edition), row.record, gone) if gone else Withdrawn()
+    if not gone:
+        return Withdrawn()
+    off = since.unnamed(since.notices(session, row.id), edition)
+    shown = shown_in(Edition(edition), row.record, [one for one in gone if one.member_id not in off])
+    return replace(shown, total=len(gone))
 
 
 def departures(session: Session, act: Act, *, issue_id: str) -> tuple[tuple[Departure, ...], bool]:

@@ -60,7 +60,13 @@ def fill(at: datetime, house: House) -> str:
     _discuss(people, seats["staff"], revision, at)
     round_ = _open(play.acting(seats["staff"], at - timedelta(days=6)), revision, at)
     at_the_vote = play.acting(seats["staff"], at - timedelta(days=6))
-    db.run(campaigns.move_stage, at_the_vote, campaign_id=campaign.id, stage=campaigns.Stage.letter)
+    db.run(
+        campaigns.move_stage,
+        at_the_vote,
+        campaign_id=campaign.id,
+        stage=campaigns.Stage.letter,
+        reason="個別の申入れに回答がないため。/ Single requests went unanswered.",
+    )
     _invite_the_rest(play.acting(seats["staff"], at - timedelta(days=2)), rows)
     for number, row in enumerate(rows):
         if row["state"] in {"signed", "declined"}:

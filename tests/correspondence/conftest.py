@@ -9,7 +9,13 @@ from portal import db
 from portal.kernel.act import Act, Proof, Role, new_id
 from portal.kernel.digest import digest_bytes
 from tests.conftest import make_act
+from tests.correspondence.issued import Issued
+from tests.letters.world import open_test_house
+from tests.signoffs.conftest import stage_of
 from tests.whole.rows import insert
+from tests.whole.small import small_app
+
+__all__ = ["stage_of"]
 
 AT = datetime(2026, 12, 1, 9, tzinfo=UTC)
 ALL_STAFF = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
@@ -71,6 +77,19 @@ class LetterOut:
 @pytest.fixture
 def out(sqlite_database: db.Database) -> LetterOut:
     return fill()
+
+
+@pytest.fixture
+def issued(database, stage_of, tmp_path) -> Issued:
+    """On either database."""
+    return Issued(stage_of(6, officers=1), open_test_house(tmp_path / "house"))
+
+
+@pytest.fixture
+def served(tmp_path, sqlite_template, stage_of):
+    """The same with its application, on SQLite."""
+    with small_app(tmp_path, sqlite_template) as app:
+        yield app, Issued(stage_of(6, officers=1), app.extensions["rensho-house"])
 
 
 def fill() -> LetterOut:

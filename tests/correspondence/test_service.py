@@ -88,7 +88,7 @@ def test_a_delivery_from_preparation_to_proof(database) -> None:
 def test_steps_of_a_delivery(out: LetterOut, steps: list[str], allowed: bool) -> None:
     made = prepared(out)
     calls = {
-        "dispatch": (service.dispatch_delivery, {"at": AT}),
+        "dispatch": (service.dispatch_delivery, {"at": AT, "slip": PROOF}),
         "confirm": (service.confirm_delivery, {"at": AT, "proof": None}),
         "fail": (service.fail_delivery, {"at": AT, "note": "refused at the door"}),
     }
@@ -105,8 +105,14 @@ def test_steps_of_a_delivery(out: LetterOut, steps: list[str], allowed: bool) ->
 def test_times_of_a_delivery(out: LetterOut) -> None:
     made = prepared(out)
     with pytest.raises(Invalid):
-        db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT + timedelta(minutes=1))
-    db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT)
+        db.run(
+            service.dispatch_delivery,
+            out.staff,
+            delivery_id=made.id,
+            at=AT + timedelta(minutes=1),
+            slip=PROOF,
+        )
+    db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT, slip=PROOF)
     with pytest.raises(Invalid):
         db.run(
             service.confirm_delivery, out.staff, delivery_id=made.id, at=AT - timedelta(days=1), proof=None

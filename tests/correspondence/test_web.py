@@ -99,7 +99,7 @@ def test_failed_delivery(app: Flask, out: LetterOut) -> None:
     delivery = submit(staff, f"/issues/{out.issue_id}/deliveries/new", channel="email", to_text="x").headers[
         "Location"
     ]
-    submit(staff, f"{delivery}/dispatch", on=delivery, at="2026-11-01T10:00")
+    submit(staff, f"{delivery}/dispatch", on=delivery, at="2026-11-01T10:00", tracking="1")
     assert (
         submit(staff, f"{delivery}/fail", on=delivery, at="2026-11-01T11:00", note="Returned.").status_code
         == 303

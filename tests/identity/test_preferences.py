@@ -248,9 +248,9 @@ def test_the_preview_is_what_a_mail_would_be(inside):
 
 
 def test_times_are_typed_in_the_persons_zone(inside):
-    from portal.correspondence.web import _instant
+    from portal.correspondence.blueprint import instant
 
     inside.post("/account", **{**ACCOUNT, "timezone": "America/New_York"})
     with inside.client:
         inside.client.get("/account")
-        assert _instant(datetime(2026, 1, 2, 12, 0)) == datetime(2026, 1, 2, 17, 0, tzinfo=UTC)
+        assert instant(datetime(2026, 1, 2, 12, 0)) == datetime(2026, 1, 2, 17, 0, tzinfo=UTC)

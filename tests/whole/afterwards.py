@@ -7,11 +7,13 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
+from portal.correspondence import negotiating
 from portal.correspondence import service as correspondence
 from portal.correspondence.service import Assessment, Attachment, Channel
 from portal.kernel.act import Act, Role, system_act
 from portal.kernel.errors import Refused
 from portal.letters import service as letters
+from portal.letters import supplementing
 from portal.members import service as members
 from portal.rehearsal import play
 from portal.signoffs import service as signoffs
@@ -20,6 +22,15 @@ from portal.signoffs import service as signoffs
 def finish(app: Flask) -> None:
     """Everybody who can approves; then staff, officer and worker do the rest."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
+    letter_id, voters = countersigned()
+    issue = play.issue(_staff(Role.case_manager), letter_id, house, worker)
+    db.run(letters.publish, _staff(Role.case_manager), issue_id=issue.id)
+    _correspond(app, issue.id, voters[0])
+    worker.drain(datetime.now(UTC))
+
+
+def countersigned() -> tuple[str, list[Act]]:
+    """Members approve until the quorum is there, and an officer signs; the letter's id, and all signatories."""
     with db.current().read.connect() as connection:
         round_id, letter_id = connection.execute(
             sa.text("SELECT id, letter_id FROM round WHERE state = 'open'")
@@ -32,10 +43,7 @@ def finish(app: Flask) -> None:
     round_ = db.run(signoffs.close_round, staff, round_id=round_id)
     shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
     db.run(signoffs.countersign, officer, round_id=round_id, **shown)
-    issue = play.issue(_staff(Role.case_manager), letter_id, house, worker)
-    db.run(letters.publish, _staff(Role.case_manager), issue_id=issue.id)
-    _correspond(app, issue.id, voters[0])
-    worker.drain(datetime.now(UTC))
+    return letter_id, voters
 
 
 def _signatories() -> Iterator[Act]:
@@ -107,5 +115,9 @@ def _correspond(app: Flask, issue_id: str, member: Act) -> None:
         campaign_id=campaign_id,
         text="Our hero.",
         url="https://video.example/1",
+        exhibits=[Attachment("clip.mp4", files.put(b"clip"))],
     )
     db.run(correspondence.forward_inquiry, staff, inquiry_id=raised.id)
+    db.run(negotiating.place_mandate, member, campaign_id=campaign_id, given=True)
+    slip = {"en": "Exhibit 2 was captured a day later.", "ja": "証拠2の取得日は、正しくはその翌日です。"}
+    db.run(supplementing.enter, staff, issue_id=issue_id, kind="correction", text=slip)

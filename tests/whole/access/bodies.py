@@ -13,6 +13,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from portal import db
+from portal.correspondence import negotiating
 from portal.desk import erasing, merging
 from portal.drafting import briefing, docx_writing, library, proposing, shipped
 from portal.drafting import service as drafting
@@ -289,6 +290,17 @@ BODIES: Mapping[str, Maker] = {
     "correspondence.dispatch": lambda _made: {"at": _now(), "tracking": "1-2"},
     "correspondence.fail": lambda _made: {"at": _now(), "note": "Came back."},
     "correspondence.forward": {},
+    "correspondence.cancel_embargo": {}, "correspondence.case_file": {}, "correspondence.joining": {},
+    "correspondence.follow_up": {"deadline": _SOON[:10]},
+    "correspondence.mandate": {"do": "give"},
+    "correspondence.opinion": lambda made: {
+        "circle": _read(negotiating.gate, campaign_id=made.things["own"]["campaign_id"]).circle,
+        "decision": "cleared", "reason": "Their share is small.",
+    },
+    "correspondence.publication": {"until": _SOON},
+    "correspondence.sight": {"sight": "summaries"},
+    "correspondence.supplements": {"kind": "correction", "text_en": "Read 2 for 3."},
+    "correspondence.withdraw_name": {},
     "correspondence.inquire": {"text": "Our hero."},
     "correspondence.prepare": {"channel": "courier", "to_text": "1 Model Way"},
     "correspondence.respond": _respond,

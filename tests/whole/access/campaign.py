@@ -12,6 +12,7 @@ from flask import Flask
 from portal import db
 from portal.api import tokens, webhooks
 from portal.campaigns import service as campaigns
+from portal.correspondence import negotiating
 from portal.correspondence import service as correspondence
 from portal.correspondence.service import Assessment, Attachment, Channel
 from portal.drafting import audience, briefing, clearing, commenting, discussing, proposing
@@ -36,7 +37,9 @@ from portal.works import service as works
 WORKS = "作品名,英題,種別,発表年\n星空ニュース劇場,Starlit News,テレビ,2003\n宙の天気図{n},Weather Map {n},テレビ,2012\n"
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
 _BASIS = members.Basis(members.AuthorityKind.representative, "Representative director", date(2026, 11, 1))
-FIXED = frozenset({"kind", "edition", "file_kind", "level", "step", "section_id", "block_id", "code"})
+FIXED = frozenset(
+    {"kind", "edition", "file_kind", "level", "step", "section_id", "block_id", "code", "purpose"}
+)
 """Parts of an address that are a choice, and no id."""
 
 
@@ -296,16 +299,17 @@ def _countersigned(staff: Act, acts: list[Act], campaign_id: str, facts: briefs.
 def _issued(
     made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief, app: Flask
 ) -> str:
-    """A letter that is out and published, and one that is sealed only; the published one's id."""
+    """A letter that is published, and a sealed one that a member could still join; the first one's id."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     sealed, out = (
-        play.issue(staff, _countersigned(staff, acts, campaign_id, facts), house, worker) for _ in range(2)
+        play.issue(staff, _countersigned(staff, who, campaign_id, facts), house, worker)
+        for who in (acts[:1], acts)
     )
     db.run(letters.publish, staff, issue_id=out.id)
     made.shared |= {
         "sealed_issue_id": sealed.id, "issue_id": out.id, "reference": out.reference,
         "edition": "public", "file_kind": "letter.pdf", "kind": "csv",
-        "position": "0", "level": "0", "step": "law", "tile": "000.p/1",
+        "position": "0", "level": "0", "step": "law", "purpose": "statement", "tile": "000.p/1",
     }  # fmt: skip
     return out.id
 
@@ -335,8 +339,10 @@ def _correspondence(made: Played, staff: Act, acts: list[Act], issue_id: str, ho
             campaign_id=made.shared["campaign_id"],
             text="Our hero.",
             url=None,
+            exhibits=[Attachment("clip.mp4", house.files.put(b"clip"))],
         )
         made.of[act.member_id or ""]["inquiry_id"] = raised.id
+    db.run(negotiating.place_mandate, acts[-1], campaign_id=made.shared["campaign_id"], given=True)
 
 
 def _people(made: Played, staff: Act, house: Any) -> None:

@@ -1,0 +1,140 @@
+"""Members join later, withdraw, or have their name taken off; the letter itself stays as it is."""
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.desk.overview import current_letter
+from portal.drafting import correcting
+from portal.drafting import service as drafting
+from portal.kernel.errors import Conflict, Invalid
+from portal.letters import checking, issuing, supplementing
+from portal.letters import service as letters
+from portal.signoffs import service as signoffs
+from tests.paper.reading import squeezed, text_of
+from tests.signoffs.stage import AT, DEADLINE
+from tests.whole.rows import insert
+from tests.whole.small import client_of
+
+
+def on_the_roll(stage):
+    lines = db.read(lambda session, _act: signoffs.roll(session, stage.round.id), stage.staff)
+    return sorted(stage.member_ids.index(line.member_id) for line in lines)
+
+
+def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(issued):
+    stage = issued.stage
+    other = {
+        "title": {"en": "x"},
+        "addressee": {"names": {"en": "Other"}},
+        "summary": {},
+        "order_rule": "gojuon",
+    }
+    db.run(campaigns.edit, stage.staff, campaign_id=stage.campaign_id, **other)
+    stage.withdraw(2)
+    assert issued.begins() == issued.begins()
+    second = issued.voted(3, 4)
+    assert on_the_roll(stage) == [3, 4, 5]
+    was, now = (one.editions[1].projection for one in (issued.letter, second))
+    assert (now["revision"]["digest"], now["addressee"]) == (was["revision"]["digest"], was["addressee"])
+    printed = squeezed(text_of(issued.house.files.get(second.editions[1].file_digest)))
+    assert squeezed("joining: 2. Withdrawn so far: 1. Behind the letter as of this supplement: 4.") in printed
+    assert "Company4" not in printed
+    # The public learns no more of a supplement than that there is one, until it is published after its letter.
+    assert (issued.told("addressee").total, issued.told().total) == (4, 2)
+    with pytest.raises(Conflict, match="has its text"):
+        issued.does(letters.publish, issue_id=second.id)
+    issued.does(letters.publish)
+    issued.does(letters.publish, issue_id=second.id)
+    assert [names["en"] for names in issued.told().backers] == ["Company 0, Inc.", "Company 3, Inc."]
+    stage.withdraw(3)
+    assert issued.told().total == 3
+    with pytest.raises(Conflict, match="the letter itself"):
+        issued.does(supplementing.begin, issue_id=second.id)
+    issued.begins()
+    stage.open("1")
+    assert on_the_roll(stage) == [5]
+    issued.does(letters.withdraw, issue_id=second.id, reason="A slip.")
+    assert issued.told().total == 2
+
+
+def test_a_supplement_takes_no_other_words_and_asks_nobody_twice(served):
+    _app, issued = served
+    stage, letter_id = issued.stage, issued.begins()
+    with pytest.raises(Conflict, match="very text"):
+        db.run(drafting.save_texts, stage.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1})
+    text = db.read(drafting.draft, stage.staff, letter_id=letter_id)
+    with pytest.raises(Conflict, match="very text"):
+        db.run(correcting.publish, stage.staff, letter_id=letter_id, document=text, note="A comma.")
+    theirs = [db.read(current_letter, issued.member(n), stage.campaign_id).id for n in (0, 3)]
+    assert theirs == [issued.letter.letter_id, letter_id]
+    with db.transaction() as session:
+        insert(session, "member_merged", member_id=stage.member_ids[0], into_id=stage.member_ids[5])
+    stage.staff = stage.at(stage.staff, AT.replace(year=2040))  # the demands were due long ago
+    stage.open("1", deadline=DEADLINE.replace(year=2040))
+    assert on_the_roll(stage) == [3, 4]
+
+
+def test_nobody_joins_a_letter_that_no_longer_stands(served):
+    _app, issued = served
+    letter_id = issued.begins()
+    issued.carried(3)
+    issued.does(letters.withdraw, reason="Settled.")
+    with pytest.raises(Conflict, match="no longer stands"):
+        db.run(issuing.reserve, issued.stage.staff, letter_id=letter_id, house=issued.house)
+    with pytest.raises(Conflict, match="no longer stands"):
+        issued.begins()
+
+
+def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
+    enter = supplementing.enter
+    with pytest.raises(Conflict, match="No withdrawal"):
+        issued.does(enter, kind="withdrawal", text={})
+    for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第4社"}, {"en": "x" * 2001}):
+        with pytest.raises(Invalid):
+            issued.does(enter, kind="correction", text=text)
+    right = {"en": "Company 0, Inc. is spelt with 100 % capitals."}
+    issued.does(enter, kind="correction", text=right)
+    issued.stage.withdraw(1)
+    issued.does(enter, kind="withdrawal", text={})
+    for kind in ("correction", "withdrawal"):
+        with pytest.raises(Conflict):
+            issued.does(enter, kind=kind, text=right)
+    checked = checking.check_upload(
+        issued.house.files.get(issued.letter.editions[1].file_digest), house=issued.house
+    )
+    assert right["en"] in "\n".join(checked.lines("ja"))
+    told = checked.as_json("en")["since"]
+    assert (told["members_now"], [one["kind"] for one in told["entries"]]) == (
+        2,
+        ["correction", "withdrawal"],
+    )
+    assert (
+        checking.look_up(issued.stage.staff, issued.letter.reference).sequel.sentences() == []
+    )  # unpublished
+
+
+def test_a_withdrawal_waits_on_the_desk_until_its_supplement_tells_the_addressee(served):
+    app, issued = served
+    issued.stage.withdraw(1)
+    staff, here = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
+    assert "has withdrawn from" in staff.get("/").text
+    assert "1 withdrawal has no supplement" in staff.get(f"{here}/supplements").text
+    issued.does(supplementing.enter, kind="withdrawal", text={})
+    assert "has withdrawn from" not in staff.get("/").text
+    assert "Company 1, Inc." in staff.get(f"{here}/prepared/supplement").text
+
+
+def test_a_name_is_taken_off_in_the_open(served):
+    app, issued = served
+    issued.does(letters.publish)
+    issued.does(supplementing.withdraw_name, issued.member(0))
+    for member in (0, 1, 3):  # has done so, was never public, has not signed
+        with pytest.raises(Conflict, match="does not name"):
+            issued.does(supplementing.withdraw_name, issued.member(member))
+    assert (issued.told().total, len(issued.told("addressee").backers)) == (3, 3)
+    issued.stage.withdraw(0)  # nor does that bring the name back
+    for address in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
+        page = app.test_client().get(address.format(issued.letter.reference)).text
+        assert "had its name taken off" in page
+        assert "Company 0" not in page
