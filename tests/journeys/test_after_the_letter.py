@@ -1,0 +1,207 @@
+"""From issuing to a withdrawal, in browsers; then pages, PDFs, check, press kit and log say the same."""
+
+import io
+import json
+import zipfile
+from collections import defaultdict
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from zoneinfo import ZoneInfo
+
+import pytest
+from playwright.sync_api import Browser
+
+from portal import db
+from portal.audit import log
+from portal.kernel.act import Act, Role
+from portal.kernel.digest import digest_bytes
+from portal.members import service as members
+from portal.rehearsal.play import PASSWORD
+from portal.signoffs import service as signoffs
+from tests.browser import pages
+from tests.browser.site import Site, Visitor, site
+from tests.journeys.people import Person
+from tests.needs import npm_packages
+from tests.paper.reading import squeezed, text_of
+from tests.whole.afterwards import _staff, countersigned
+
+pytestmark = pytest.mark.browser
+
+
+class Coalition:
+    """The demonstration with its letter countersigned: eight members have signed it, three have not."""
+
+    def __init__(self, browser: Browser, portal: Site, folder: Path) -> None:
+        self.browser, self.portal, self.folder = browser, portal, folder
+        _letter_id, voters = countersigned()
+        self.vote = portal.path("/rounds/*")
+        stand = db.read(lambda s, act: signoffs.standing(s, self.vote.rpartition("/")[2], act.at), voters[0])
+        self.early = [one for one in voters if one.member_id in stand and stand[one.member_id].approves]
+        self.late = [one for one in voters if one not in self.early]
+        self.leaver = next(one for one in self.early if stand[one.member_id].is_public)
+        self.staff, self.officer, self.stranger = (
+            self._at_a_browser(portal.visitors[name]) for name in ("sakura", "makoto", "anonymous")
+        )
+
+    def _at_a_browser(self, visitor: Visitor) -> Person:
+        page = self.portal.context(self.browser, visitor, "en").new_page()
+        return Person(page, self.portal.url, password=PASSWORD)
+
+    def signatory(self, act: Act) -> Person:
+        seat = db.read(lambda s, _a: members.live_seats(s, act.member_id, Role.signatory), act)[0]
+        person = self._at_a_browser(Visitor("member", seat.person_id, seat.id))
+        person.name = seat.member_names["en"]
+        return person
+
+    def staff_at_the_correspondence(self) -> Person:
+        self.staff.opens(self.portal.path("/campaigns/*/correspondence"))
+        return self.staff
+
+
+def now() -> str:
+    return f"{datetime.now(ZoneInfo('Asia/Tokyo')):%Y-%m-%dT%H:%M}"
+
+
+def issues_and_publishes(all_: Coalition) -> tuple[str, str, Path]:
+    """The letter's page, its reference, its public edition."""
+    staff = all_.staff
+    staff.opens("/")
+    staff.clicks("Issue the letter")
+    staff.proves_who_it_is()
+    staff.clicks("Issue the letter now")
+    staff.waits_for("Schedule of works (CSV)")
+    staff.clicks("Publish the public edition")
+    pdf = staff.downloads("Letter (PDF", "Public edition", all_.folder)
+    return staff.page.url, pdf.name.removesuffix(".public.pdf"), pdf
+
+
+def delivers(all_: Coalition, channel: str) -> None:
+    staff, slip = all_.staff_at_the_correspondence(), all_.folder / "slip.txt"
+    slip.write_text(channel, "utf-8")
+    staff.clicks("Prepare a delivery")
+    staff.picks("How it is delivered", channel)
+    staff.fills("To whom and where", "Example Motion Labs, Legal")
+    staff.clicks("Prepare the delivery")
+    staff.fills("When it left", now())
+    staff.gives_the_file("Proof of dispatch (posting slip, sent mail, screenshot)", slip)
+    staff.clicks("Record the dispatch")
+    staff.fills("When it arrived", now())
+    staff.clicks("Record the arrival")
+    staff.sees("Confirmed", "slip.txt", "雲野")
+
+
+def a_partial_response_leads_to_a_follow_up(all_: Coalition) -> None:
+    staff = all_.staff_at_the_correspondence()
+    staff.clicks("Record a response")
+    staff.fills("When it was received", now())
+    staff.fills("Who answers", "General Counsel")
+    staff.fills("What it says, in short", "Some outputs are filtered now.")
+    for choice in staff.page.get_by_label("Met in part").all():
+        choice.check()
+    staff.clicks("Record the response")
+    staff.clicks("What can be done next")
+    staff.sees("Suggested now")
+    staff.clicks("Prepare the follow-up letter")
+    staff.fills("New deadline for what is not met", f"{datetime.now(UTC) + timedelta(days=60):%Y-%m-%d}")
+    staff.clicks("Compose")
+    staff.clicks("Publish a revision")
+    staff.fills("What changed and why", "We ask again.")
+    staff.clicks("Publish")
+    staff.sees("Follow-up to our letter", "Demand 1 has been met only in part.")
+
+
+def three_join(all_: Coalition, letter: str) -> list[str]:
+    """Their names."""
+    staff = all_.staff
+    staff.opens(letter)
+    staff.clicks("Supplements")
+    staff.clicks("Begin a supplement for these members")
+    staff.sees("3 members vote", "least 1 member approves")
+    staff.clicks("Open the vote")
+    vote, joiners = staff.page.url, [all_.signatory(act) for act in all_.late]
+    for one in joiners:
+        one.opens(f"{vote}/sign")
+        one.sees("Supplement to")
+        for label in ("Approve", "We approve the text.", "We give the mandate."):
+            one.chooses(label)
+        one.chooses("Publicly", begins=True)
+        one.chooses("In both editions", begins=True)
+        one.proves_who_it_is()
+        one.clicks("Place the decision")
+        one.sees("This is the receipt.")
+    staff.opens(vote)
+    staff.clicks("Declare it carried now")
+    all_.officer.opens(f"{vote}/countersign")
+    all_.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
+    all_.officer.clicks("Countersign")
+    return [one.name for one in joiners]
+
+
+def one_withdraws(all_: Coalition, letter: str) -> str:
+    """Its name."""
+    member, staff = all_.signatory(all_.leaver), all_.staff
+    member.opens(f"{all_.vote}/withdraw")
+    member.proves_who_it_is()
+    member.clicks("Withdraw")
+    staff.opens(letter)
+    staff.clicks("Write a supplement")
+    staff.proves_who_it_is()
+    staff.clicks("Enter it in the register")
+    staff.sees("The supplement is in the register.", member.name)
+    return member.name
+
+
+def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
+    (tmp_path / "portal").mkdir()
+    with site("in the vote", tmp_path / "portal") as portal:
+        all_ = Coalition(browser, portal, tmp_path)
+        letter, first, first_pdf = issues_and_publishes(all_)
+        delivers(all_, "E-mail")
+        delivers(all_, "Registered post")
+        a_partial_response_leads_to_a_follow_up(all_)
+        joined = three_join(all_, letter)
+        gone = one_withdraws(all_, letter)
+        _page, second, second_pdf = issues_and_publishes(all_)
+
+        said = (
+            f"3 more members joined by the supplement {second}.",
+            "1 member has withdrawn",
+            "no longer speaks for 1 member",
+            "10 members stand behind it now.",
+        )
+        stranger = all_.stranger
+        for pdf, words in ((first_pdf, said), (second_pdf, [f"join the letter {first}"])):
+            stranger.opens("/verify")
+            stranger.gives_the_file("The letter’s PDF", pdf)
+            stranger.clicks("Check this file")
+            stranger.sees("This file is genuine", *words)
+        for address in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
+            stranger.opens(address)
+            stranger.sees(*said)
+        stranger.sees("8 members agreed", gone, *joined)
+        axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
+        assert pages.axe(stranger.page, axe, first) + pages.cramped(stranger.page, first) == []
+
+        printed = squeezed(text_of(second_pdf.read_bytes()))
+        count = "Members joining: 3. Withdrawn so far: 1. Behind the letter as of this supplement: 10."
+        assert [one for one in (first, count, *joined) if squeezed(one) not in printed] == []
+
+        fetched = stranger.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
+        kit = zipfile.ZipFile(io.BytesIO(fetched.body()))
+        assert [kit.read(pdf.name) == pdf.read_bytes() for pdf in (first_pdf, second_pdf)] == [True, True]
+        records = [json.loads(kit.read(f"{one}.record.public.json")) for one in (first, second)]
+        named = [one["names"]["en"] for record in records for one in record["signatories"]["named"]]
+        named.remove(gone)
+        assert kit.read("signatories.en.txt").decode().splitlines() == named
+
+        logged = defaultdict(list)
+        for entry in db.read(log.entries, _staff(Role.case_manager), limit=200):
+            logged[entry.kind].append(entry.content["payload"])
+        later, earlier = logged["letters:letter:issued"]
+        assert (later["supplements"], later["revision"]) == (first, earlier["revision"])
+        assert later["editions"]["public"]["file"] == digest_bytes(second_pdf.read_bytes())
+        assert [one["members"] for one in logged["letters:withdrawal:entered"]] == [[all_.leaver.member_id]]
+        assert {one["channel"] for one in logged["correspondence:delivery:confirmed"]} == {
+            "email",
+            "registered_post",
+        }
