@@ -162,7 +162,7 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
     Four keys and sixteen seals serve all portals of a run in turn: to make one takes longer than most tests.
     """
-    opened: dict[tuple[bytes, str], Sealer] = {}
+    opened: dict[tuple[Path, bytes, str], Sealer] = {}
     make = rsa.generate_private_key
     keys = cycle(cache(lambda n: make(65537, 3072)) for n in range(4))
 
@@ -170,7 +170,7 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         return next(keys)(0) if size == 3072 else make(exponent, size)
 
     def load(p12: Path, passphrase: str) -> Sealer:
-        key = p12.read_bytes(), passphrase
+        key = p12, p12.read_bytes(), passphrase
         if key not in opened:
             opened[key] = seal.load_sealer(p12, passphrase)
         return opened[key]
