@@ -105,6 +105,7 @@ class ConfirmForm(Form):
     """What the preview showed, sent back whole: nothing is kept on the server in between."""
 
     table = HiddenField(validators=[InputRequired()])
+    shown = HiddenField()
 
 
 class InviteForm(ProofForm):

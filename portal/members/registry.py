@@ -233,28 +233,6 @@ def _refuse_duplicate(session: Session, row: tables.MemberRow, own: str | None) 
             )
 
 
-def import_members(session: Session, act: Act, *, data: bytes) -> tuple[MemberView, ...]:
-    """Enter all members of a CSV file, or none: `Invalid` lists every problem with its row and column.
-
-    A row whose code (slug) is known already is left as it is, so that a file may be given twice.
-    """
-    require(act, Permission.member_import)
-    read = tables.read_members_csv(data)
-    if read.problems:
-        raise Invalid(read.problems)
-    known = set(session.scalars(sa.select(Member.slug).where(Member.slug.is_not(None))))
-    return tuple(
-        create_member(session, act, row=row) for row in read.rows if row.slug is None or row.slug not in known
-    )
-
-
-def known_slugs(session: Session, act: Act, *, slugs: Iterable[str]) -> frozenset[str]:
-    """Which of *slugs* are members' codes already (for the preview of an import)."""
-    require(act, Permission.member_import)
-    rows = session.scalars(sa.select(Member.slug).where(Member.slug.in_(list(slugs))))
-    return frozenset(slug for slug in rows if slug)
-
-
 def get_member(session: Session, act: Act, *, member_id: str) -> MemberView:
     """A member: any for staff, its own for a member's seat; `NotFound` else."""
     if not act.is_staff and act.member_id != member_id:

@@ -37,6 +37,7 @@ from portal.members.authority_rules import (
 from portal.members.finding import find_members, find_people, seats_of_people, with_signatory
 from portal.members.handover import hand_over
 from portal.members.handover import pending as pending_successor
+from portal.members.importing import import_members, plan_import
 from portal.members.invitation_lines import MAX_BYTES as MOST_BYTES
 from portal.members.invitation_lines import InvitationLine, read_invitation_lines, text_of_file
 from portal.members.invitations import (
@@ -79,8 +80,6 @@ from portal.members.registry import (
     find_association,
     find_by_slug,
     get_member,
-    import_members,
-    known_slugs,
     list_members,
     member,
     member_names,
@@ -203,7 +202,6 @@ __all__ = [
     "invite_named",
     "is_ending",
     "kinds_for",
-    "known_slugs",
     "last_manager",
     "list_invitations",
     "list_members",
@@ -216,6 +214,7 @@ __all__ = [
     "members",
     "parts_named",
     "pending_successor",
+    "plan_import",
     "plan_invitations",
     "read_days",
     "read_evidence",

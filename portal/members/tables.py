@@ -79,6 +79,8 @@ class MembersRead:
     lines: tuple[int, ...] = ()
     problems: tuple[Problem, ...] = ()
     ignored: tuple[str, ...] = field(default=())
+    columns: tuple[str, ...] = ()
+    """Those of `COLUMNS` that the file has."""
 
 
 # --- one row --------------------------------------------------------------------------------------
@@ -118,8 +120,8 @@ def _problems(row: MemberRow) -> Iterator[tuple[str, Sentence]]:
         ("name_kana", row.reading),
         ("category", row.category),
     ):
-        if len(text) > _LONGEST:
-            yield where, say("At most %(n)s characters.", n=_LONGEST)
+        if len(text) > (most := 64 if where == "category" else _LONGEST):  # as its column holds
+            yield where, say("At most %(n)s characters.", n=most)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in text):
             # Direction marks could make a printed name read as another one.
             yield where, say("There are invisible control characters in this text; type it again.")
@@ -242,7 +244,7 @@ def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
         if row and not found:
             rows.append(row)
             numbers.append(line)
-    return MembersRead(tuple(rows), tuple(numbers), tuple(problems), ignored)
+    return MembersRead(tuple(rows), tuple(numbers), tuple(problems), ignored, tuple(heading))
 
 
 def _row(
@@ -313,6 +315,21 @@ class Listed(Protocol):
     def contact_email(self) -> str: ...
 
 
+def cells_of(one: Listed) -> dict[str, str]:
+    """A member's texts by the names of `COLUMNS`."""
+    return {
+        "slug": one.slug or "", "name_en": one.names.get("en", ""), "name_ja": one.names.get("ja", ""),
+        "name_kana": one.reading, "category": one.category, "country": one.country,
+        "contact_email": one.contact_email, "weight": str(one.weight),
+        "corporate_number": one.corporate_number or "", "lei": one.lei or "", "kind": one.kind,
+    }  # fmt: skip
+
+
+def guarded(cell: str) -> str:
+    """*cell* as it is written, so that no spreadsheet takes it for a formula."""
+    return f"'{cell}" if _LIVE.match(cell) else cell
+
+
 def write_members_csv(members: Iterable[Listed]) -> bytes:
     """Members as a table that `read_members_csv` reads: UTF-8 with a mark, for spreadsheets.
 
@@ -321,14 +338,5 @@ def write_members_csv(members: Iterable[Listed]) -> bytes:
     text = io.StringIO(newline="")
     writer = csv.writer(text)
     writer.writerow(COLUMNS)
-    for one in members:
-        cells = {
-            "slug": one.slug or "", "name_en": one.names.get("en", ""), "name_ja": one.names.get("ja", ""),
-            "name_kana": one.reading, "category": one.category, "country": one.country,
-            "contact_email": one.contact_email, "weight": str(one.weight),
-            "corporate_number": one.corporate_number or "", "lei": one.lei or "", "kind": one.kind,
-        }  # fmt: skip
-        writer.writerow(
-            [f"'{cell}" if _LIVE.match(cell) else cell for cell in (cells[key] for key in COLUMNS)]
-        )
+    writer.writerows([guarded(cells[key]) for key in COLUMNS] for cells in map(cells_of, members))
     return text.getvalue().encode("utf-8-sig")

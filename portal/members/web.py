@@ -160,19 +160,18 @@ def edit(member_id: str) -> ResponseReturnValue:
 
 @route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
 def import_() -> ResponseReturnValue:
-    """Look at what a members table holds, before anything is entered."""
+    """Look at what a members table would change, before anything is entered."""
     form = ImportForm()
     if not form.validate_on_submit():
-        return render_template("members/import.html", form=form, read=None), 422 if form.errors else 200
+        return render_template("members/import.html", form=form, plan=None), 422 if form.errors else 200
     data = form.file.data.read()
-    read = members.read_members_csv(data)
-    slugs = [row.slug for row in read.rows if row.slug]
+    plan = db.read(members.plan_import, current_act(), data=data)
+    new = [one for one in plan.lines if one.member is None]
     return render_template(
-        "members/import.html", form=form, read=read, rows=list(zip(read.lines, read.rows, strict=True)),
-        known=db.read(members.known_slugs, current_act(), slugs=slugs),
-        taken=db.read(members.taken_names, current_act(), rows=read.rows),
-        confirm=ConfirmForm(formdata=None, table=base64.b64encode(data).decode()),
-    ), 422 if read.problems else 200  # fmt: skip
+        "members/import.html", form=form, plan=plan, new=new, fields=MemberForm(formdata=None),
+        taken=db.read(members.taken_names, current_act(), rows=[one.row for one in new]),
+        confirm=ConfirmForm(formdata=None, table=base64.b64encode(data).decode(), shown=plan.digest),
+    ), 422 if plan.problems else 200  # fmt: skip
 
 
 @route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
@@ -185,8 +184,12 @@ def confirm() -> ResponseReturnValue:
         data = base64.b64decode(form.table.data, validate=True)
     except binascii.Error as error:
         raise NotFound from error
-    entered = db.run(members.import_members, current_act(), data=data)
-    sentence = say_n("%(n)s member has been entered.", "%(n)s members have been entered.", len(entered))
+    entered = db.run(members.import_members, current_act(), data=data, shown=form.shown.data)
+    sentence = say_n(
+        "%(n)s member has been entered or changed.",
+        "%(n)s members have been entered or changed.",
+        len(entered),
+    )
     return done(sentence, "members.index")
 
 

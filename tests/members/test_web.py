@@ -103,6 +103,12 @@ def test_import_shows_before_it_enters(staff):
     assert staff.post("/members/import/confirm", page="/members/import", table=table) == "/members"
     assert "くも玩具株式会社" in staff.get("/members")
     assert "entered already" in upload(CSV, 200)
+    text = upload(CSV.replace(",JP,", ",FR,"), 200)
+    assert "<del>JP</del></td><td><ins>FR</ins>" in text
+    sent = {
+        name: text.split(f'name="{name}"')[1].split('value="')[1].split('"')[0] for name in ("table", "shown")
+    }
+    assert "France" in staff.get(staff.post("/members/import/confirm", page="/members/import", **sent))
     assert (
         staff.client.post(
             "/members/import/confirm", data={"csrf_token": staff.token("/members/import"), "table": "***"}
