@@ -191,6 +191,7 @@ def create_app(settings: Settings | None = None) -> Flask:
         "portal.desk.privacy_pages",
         "portal.identity.oidc_web",
         "portal.members.provider_views",
+        "portal.cli_api",
         "portal.cli_oidc",
         "portal.cli_backup",
         "portal.cli_auditor",
@@ -199,8 +200,8 @@ def create_app(settings: Settings | None = None) -> Flask:
         importlib.import_module(module)  # adds pages to its room's, and commands
     for room in ROOMS:
         app.register_blueprint(importlib.import_module(f"portal.{room}.web").bp)
-    app.register_blueprint(importlib.import_module("portal.desk.help").bp)
-    app.register_blueprint(importlib.import_module("portal.api.v1").bp)
+    for module in ("portal.desk.help", "portal.api.web", "portal.api.serving"):
+        app.register_blueprint(importlib.import_module(module).bp)
     measures = operations.measured(settings)
     operations.init(app, house, measures)
     app.extensions["rensho-worker"] = partial(make_worker, house)
@@ -278,7 +279,7 @@ _ENDLESS = frozenset({"letters.seal", "letters.archive"})  # a letter that has i
 
 
 def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
-    from portal.api import webhooks
+    from portal.api import calling
     from portal.audit import log
     from portal.errands import service as errands
     from portal.identity import service as identity
@@ -302,7 +303,7 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
         db.run(members.warn, act)
 
     def queue_webhooks(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(webhooks.queue_calls, act)
+        db.run(calling.queue_calls, act)
 
     def deliver(act: Act, _payload: Mapping[str, Any]) -> bool:
         return delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC)) > 0
@@ -310,14 +311,14 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
     second = timedelta(seconds=1)
     handlers: dict[str, Handler] = {
         "letters.seal": seal,
-        webhooks.JOB: webhooks.deliverer(house.settings.secrets),
+        calling.JOB: calling.deliverer(house.settings.secrets),
         errands.TELL: errands.teller(),
         identity.RESET_JOB: identity.mail_link,
     }
     return handlers, [
         Periodic("notifications.deliver", second, deliver, partial(db.read, delivery.is_waiting)),
         Periodic("audit.checkpoint", second, checkpoint, partial(db.read, unsigned)),
-        Periodic("api.webhooks", 2 * second, queue_webhooks, partial(db.read, webhooks.is_behind)),
+        Periodic("api.webhooks", 2 * second, queue_webhooks, partial(db.read, calling.is_behind)),
         Periodic("members.warn", timedelta(hours=1), warn_of_ends, partial(db.read, members.is_ending)),
         Periodic(
             "signoffs.close", 30 * second, close_rounds, lambda act: bool(db.read(rounds.due_rounds, act))
@@ -326,6 +327,7 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
 
 
 def _long_work(house: House) -> dict[str, Handler]:
+    from portal.api import exporting
     from portal.correspondence import casefile
     from portal.desk import tables
     from portal.errands import service as errands
@@ -354,6 +356,7 @@ def _long_work(house: House) -> dict[str, Handler]:
                 bundling.BUNDLE: bundling.bundler(house),
                 casefile.CASE_FILE: casefile.filer(house),
                 drafts.DRAFT: drafts.drafter(house),
+                exporting.EXPORT: exporting.exporter(house),
                 tables.TABLES: tables.tabler(house.passing),
             }
         ),
@@ -361,13 +364,22 @@ def _long_work(house: House) -> dict[str, Handler]:
 
 
 def _unhurried(house: House) -> list[Periodic]:
+    from portal.api import repeating
+
+    def forget_answers(act: Act, _payload: Mapping[str, Any]) -> None:
+        db.run(repeating.sweep, act)
+
     def attest(act: Act, _payload: Mapping[str, Any]) -> None:
         attesting.attest(act, house.attesters)
 
     def is_owed(act: Act) -> bool:
         return bool(db.read(attesting.owed, act, parties=house.attesters))
 
-    return [*_sweeping(house), Periodic("audit.attest", timedelta(hours=1), attest, is_owed)]
+    return [
+        *_sweeping(house),
+        Periodic("audit.attest", timedelta(hours=1), attest, is_owed),
+        Periodic("api.sweep", timedelta(hours=1), forget_answers, partial(db.read, repeating.is_past)),
+    ]
 
 
 def _sweeping(house: House) -> list[Periodic]:

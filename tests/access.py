@@ -11,6 +11,7 @@ from typing import Final
 
 from flask import Flask
 
+from portal.api.v1 import OPERATIONS
 from portal.app import create_app
 from portal.config import ROOT, Settings
 from portal.desk.powers import MEMBERS, POWERS, ROOMS, STAFF
@@ -20,14 +21,23 @@ from portal.web.requests import access_of
 PAGE: Final = ROOT / "docs" / "access.md"
 _LANGUAGE: Final = "en"
 
+BY_TOKEN: Final = frozenset(f"v1.{name}" for name, one in OPERATIONS.items() if one.scope)
+"""Routes that refuse every browser (tests/api/test_tokens.py)."""
+
 WHY_PUBLIC: Final[Mapping[str, str]] = {
-    "api.campaigns": "needs the token of a program, not a session; it reads as an auditor does",
-    "api.checkpoint": "the log is for everybody to check",
+    **{
+        f"v1.{name}": f"needs a token with `{one.scope}`, not a session; then its seat's roles decide"
+        for name, one in OPERATIONS.items()
+        if one.scope
+    },
     "api.docs": "says what programs may ask",
-    "api.letter": "published letters are public",
-    "api.letters": "published letters are public",
-    "api.members": "needs the token of a program, not a session; it reads as an auditor does",
-    "api.verify": "anybody may ask whether a file is a letter; limited by address",
+    "api.feed": "calendar programs cannot sign in; the address holds a secret of one seat",
+    "v1.access_token": "needs the secret of an OAuth client",
+    "v1.description": "says what programs may ask",
+    "v1.get_checkpoint": "the log is for everybody to check",
+    "v1.get_letter": "published letters are public",
+    "v1.list_letters": "published letters are public",
+    "v1.verify": "anybody may ask whether a file is a letter; limited by address",
     "assets.file": "style sheet and script of every page",
     "audit.attested": "the log is for everybody to check",
     "audit.bundle": "the log is for everybody to check; entries are commitments that tell nothing",

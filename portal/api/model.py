@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
+from enum import StrEnum
 from typing import Any
 
 import sqlalchemy as sa
@@ -11,8 +12,16 @@ from sqlalchemy.orm import Mapped, mapped_column
 from portal.db import Base, Digest, Id, Instant, Json, append_only
 
 
+class TokenKind(StrEnum):
+    """Where a secret is taken: by the API, for an access token of OAuth, or in a calendar's address."""
+
+    bearer = "bearer"
+    client = "client"
+    calendar = "calendar"
+
+
 class ApiToken(Base):
-    """A key for a program that reads. The token itself is not kept: only who holds it can use it."""
+    """A key for a program. The token itself is not kept: only who holds it can use it."""
 
     __tablename__ = "api_token"
 
@@ -23,6 +32,35 @@ class ApiToken(Base):
     created_at: Mapped[datetime] = mapped_column(Instant)
     expires_at: Mapped[datetime] = mapped_column(Instant)
     revoked_at: Mapped[datetime | None] = mapped_column(Instant)
+    kind: Mapped[str] = mapped_column(sa.String(32), server_default="bearer", comment="a TokenKind")
+    scopes: Mapped[Any] = mapped_column(Json, server_default="[]", comment="sorted")
+    seat_id: Mapped[str | None] = mapped_column(
+        Id, sa.ForeignKey("seat.id"), comment="whose roles it has; None: it opens nothing"
+    )
+    last_used_at: Mapped[datetime | None] = mapped_column(Instant, comment="to the minute")
+
+
+class AccessToken(Base):
+    """What an OAuth client gets for its secret, for a short while."""
+
+    __tablename__ = "api_access_token"
+
+    token_hash: Mapped[str] = mapped_column(Digest, primary_key=True, comment="SHA-256 of the token")
+    token_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("api_token.id"), comment="the client")
+    scopes: Mapped[Any] = mapped_column(Json, comment="some of the client's")
+    expires_at: Mapped[datetime] = mapped_column(Instant)
+
+
+class KeptAnswer(Base):
+    """The answer to a request that may come again."""
+
+    __tablename__ = "api_answer"
+
+    token_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("api_token.id"), primary_key=True)
+    key: Mapped[str] = mapped_column(sa.String(200), primary_key=True, comment="the Idempotency-Key")
+    request: Mapped[str] = mapped_column(Digest, comment="over method, path and body")
+    answer: Mapped[str] = mapped_column(sa.Text, comment="JSON, as it was sent")
+    at: Mapped[datetime] = mapped_column(Instant, index=True)
 
 
 class WebhookEndpoint(Base):
@@ -40,6 +78,7 @@ class WebhookEndpoint(Base):
     created_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     created_at: Mapped[datetime] = mapped_column(Instant)
     disabled_at: Mapped[datetime | None] = mapped_column(Instant)
+    both_until: Mapped[datetime | None] = mapped_column(Instant, comment="the secret before signs too")
 
 
 class WebhookAttempt(Base):
@@ -53,6 +92,7 @@ class WebhookAttempt(Base):
     at: Mapped[datetime] = mapped_column(Instant)
     status: Mapped[int | None] = mapped_column(comment="HTTP status; None if no answer came")
     detail: Mapped[str] = mapped_column(sa.String(300), comment="why no answer came")
+    again_at: Mapped[datetime | None] = mapped_column(Instant, comment="the next try; None: there is none")
 
 
 append_only(WebhookAttempt.__table__)

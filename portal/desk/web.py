@@ -27,7 +27,6 @@ from portal.kernel.sentence import Sentence, say, say_n
 from portal.letters import service as letters
 from portal.letters.web import VerifyForm
 from portal.members import service as members
-from portal.signoffs import service as signoffs
 from portal.web.requests import current_act, public, route, signed_in
 from portal.web.written import plain
 from portal.works.tables import csv_file
@@ -109,17 +108,8 @@ def export_figures(campaign_id: str, name: str) -> ResponseReturnValue:
 
 @route(bp, "/calendar.ics", Permission.desk_open)
 def calendar() -> ResponseReturnValue:
-    """The deadlines of the open rounds, for a calendar program (RFC 5545)."""
-    act = current_act()
-    rounds = [
-        one
-        for campaign_ in db.read(campaigns.list_for, act)
-        for one in db.read(signoffs.rounds_of_campaign, act, campaign_id=campaign_.id)
-        if one.state == "open"
-    ]
-    moved = db.read(lambda session, _act: signoffs.extensions(session, [one.id for one in rounds]), act)
-    text = calendars.written([calendars.event(one, moved.get(one.id, ())) for one in rounds])
-    return Response(text, mimetype="text/calendar")
+    """The deadlines as they are now, for a calendar program (RFC 5545)."""
+    return Response(db.read(calendars.deadlines, current_act()), mimetype="text/calendar")
 
 
 # --- what is to be done ---------------------------------------------------------------------------

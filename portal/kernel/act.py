@@ -187,6 +187,9 @@ class Permission(StrEnum):
     # api
     token_manage = "api:token:manage"  # noqa: S105 - a permission
     webhook_manage = "api:webhook:manage"
+    webhook_replay = "api:webhook:replay"
+    table_export = "api:table:export"
+    calendar_subscribe = "api:calendar:subscribe"
     # desk
     desk_open = "desk:home:open"
     board_read = "desk:board:read"
@@ -363,8 +366,11 @@ POLICY: dict[Permission, Rule] = {
     Permission.inquiry_handle: Rule(_CASE | {Role.counsel}),
     Permission.mandate_give: Rule(frozenset({Role.signatory}), FRESH),
     # api
-    Permission.token_manage: Rule(frozenset({Role.administrator}), FRESH),
+    Permission.token_manage: Rule(STAFF_ROLES, FRESH),
     Permission.webhook_manage: Rule(frozenset({Role.administrator}), FRESH),
+    Permission.webhook_replay: Rule(frozenset({Role.administrator})),
+    Permission.table_export: Rule(_CASE | {Role.auditor}),
+    Permission.calendar_subscribe: Rule(_EVERYONE),
     # desk
     Permission.desk_open: Rule(_EVERYONE),
     Permission.board_read: Rule(STAFF_ROLES),

@@ -5,7 +5,7 @@ So nothing is sent that was not committed, and nothing committed is forgotten.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -228,10 +228,20 @@ def messages(
         .limit(PAGE)
         .offset((max(page, 1) - 1) * PAGE)
     )
-    found = rows.all()
+    return _views(session, rows.all()), count
+
+
+def messages_after(session: Session, act: Act, *, after: str, limit: int) -> tuple[MessageView, ...]:
+    """At most *limit* messages whose ids follow *after*, the oldest first."""
+    require(act, Permission.messages_read)
+    query = sa.select(Message).where(Message.id > after).order_by(Message.id).limit(limit)
+    return _views(session, session.scalars(query).all())
+
+
+def _views(session: Session, found: Sequence[Message]) -> tuple[MessageView, ...]:
     lost = [_again(row) for row in found if row.state in _LOST]
     repeated = set(session.scalars(sa.select(Message.key).where(Message.key.in_(lost)))) if lost else set()
-    views = tuple(
+    return tuple(
         MessageView(
             row.id, row.recipient, row.language, row.template, row.state.value, row.created_at, row.sent_at,
             row.attempts, row.last_error,
@@ -239,7 +249,6 @@ def messages(
         )
         for row in found
     )  # fmt: skip
-    return views, count
 
 
 def backlog(session: Session, act: Act) -> Backlog:

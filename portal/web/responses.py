@@ -15,7 +15,7 @@ from flask import Flask, Response, current_app, flash, jsonify, redirect, render
 from flask.typing import ResponseReturnValue
 from flask_wtf.csrf import CSRFError
 from sqlalchemy.exc import SQLAlchemyError
-from werkzeug.exceptions import HTTPException
+from werkzeug.exceptions import HTTPException, MethodNotAllowed
 
 from portal.files.place import OutOfReach
 from portal.kernel.errors import Busy, Invalid, Refused, TooMany
@@ -94,7 +94,10 @@ def as_file(name: str) -> str:
 
 def wants_json() -> bool:
     """Whether a program asks, which wants problem+json and no page."""
-    return request.path.startswith("/api/") or request.accept_mimetypes.best == "application/problem+json"
+    of_api = (
+        request.path.startswith("/api/") and request.blueprint != "api"
+    )  # that one has the pages about it
+    return of_api or request.accept_mimetypes.best == "application/problem+json"
 
 
 def _answer(
@@ -160,7 +163,12 @@ def _http(error: HTTPException) -> ResponseReturnValue:
     status = error.code or 500
     if status < 400:
         return error.get_response()  # a redirect raised by werkzeug
-    return _answer(status, "http", _HTTP_SENTENCES.get(status, _HTTP_SENTENCES[400]))
+    response = current_app.make_response(
+        _answer(status, "http", _HTTP_SENTENCES.get(status, _HTTP_SENTENCES[400]))
+    )
+    if isinstance(error, MethodNotAllowed):
+        response.allow.update(error.valid_methods or ())  # RFC 9110 §15.5.6
+    return response
 
 
 def _out_of_reach(error: OutOfReach) -> ResponseReturnValue:

@@ -43,7 +43,7 @@ from portal.works.model import (
 from portal.works.rows import Listing, WorkRow
 from portal.works.stored import COLUMNS, columns_of, json_rows, raw, works_of
 from portal.works.tables import SMALL_ROWS
-from portal.works.values import RowsPage, SubmissionView
+from portal.works.values import NumberedRow, RowsPage, SubmissionView
 
 FORMAT: Final = "rensho/works/1"
 TELL: Final = "works.tell_of_claims"
@@ -301,6 +301,27 @@ def submitted_rows(
     """All rows of a submission, for its member and for staff (for exports)."""
     readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
     return submission_rows(session, submission_id)
+
+
+def place_of(session: Session, act: Act, submission_id: str) -> dict[str, str]:
+    """Campaign, member and id of a submission, as use cases take them; `NotFound` for another member's."""
+    row = session.get(Submission, submission_id)
+    if row is None:
+        raise NotFound
+    require(act, Permission.works_read, member_id=row.member_id)
+    return {"campaign_id": row.campaign_id, "member_id": row.member_id, "submission_id": row.id}
+
+
+def submitted_from(
+    session: Session, act: Act, *, submission_id: str, first: int, limit: int
+) -> tuple[NumberedRow, ...]:
+    """At most *limit* works of a submission from the number *first* on, for its member and for staff."""
+    place_of(session, act, submission_id)
+    query = sa.select(SubmittedWork).where(
+        SubmittedWork.submission_id == submission_id, SubmittedWork.number >= first
+    )
+    found = session.scalars(query.order_by(SubmittedWork.number).limit(limit)).all()
+    return in_order([one.number for one in found], found)
 
 
 def readable(

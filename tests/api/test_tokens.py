@@ -1,112 +1,210 @@
-"""Tokens: shown once, hashed, good for reading until they are revoked or past their time."""
+"""Tokens and OAuth clients: hashed, of one seat, narrowed by scopes, and never good for what binds."""
 
+import logging
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
-import sqlalchemy as sa
 
 from portal import db
 from portal.api import tokens
+from portal.api.scopes import Scope
 from portal.api.tokens import TokenNeeded
-from portal.kernel.act import Act, Permission, Proof, Role, new_id, require
-from portal.kernel.errors import Conflict, Forbidden, Invalid, ProofNeeded
+from portal.api.v1 import OPERATIONS
+from portal.kernel.act import (
+    MEMBER_ROLES,
+    POLICY,
+    STAFF_ROLES,
+    Permission,
+    Proof,
+    Role,
+    about_of,
+    about_typed,
+    require,
+)
+from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded
+from portal.members import service as members
+from tests.api.ground import address, colleague, column, now, program, token
 from tests.conftest import make_act
-from tests.whole.rows import insert
+from tests.whole.small import client_of
+
+MEMBERS = "/api/v1/members"
 
 
-def admin() -> Act:
-    act = make_act(Role.administrator)
-    db.run(seat, act)
-    return act
+def used(secret: str, **later: float) -> tokens.Caller:
+    return db.read(tokens.caller, make_act(at=now().at + timedelta(**later)), secret=secret)
 
 
-def seat(session, act: Act, **kw) -> str:
-    """A person with a live seat of the association."""
-    insert(session, "person", id=act.person_id)
-    values = {"id": new_id(), "person_id": act.person_id, "member_id": None, "ended_at": None}
-    return insert(session, "seat", **(values | {"roles": ["administrator"]} | kw))["id"]
-
-
-def made(act: Act, **kw) -> str:
-    return db.run(tokens.create, act, **({"name": "statistics", "valid_for": timedelta(days=9)} | kw))
-
-
-def used(token: str | None, **later: float) -> Act:
-    act = make_act()
-    from dataclasses import replace
-
-    return db.read(tokens.act_for, replace(act, at=act.at + timedelta(**later)), token=token)
-
-
-def test_a_token_reads_and_does_nothing_else(database) -> None:
-    act = used(made(admin()))
-    assert act.is_staff
-    require(act, Permission.member_read)
-    for permission in (Permission.member_edit, Permission.token_manage, Permission.signoff_place):
-        with pytest.raises(Forbidden):
+def test_a_token_does_nothing_that_binds(database):
+    act = used(token(colleague(*STAFF_ROLES)).secret).act
+    require(act, Permission.member_edit)
+    for permission in (one for one, rule in POLICY.items() if rule.proof):
+        with pytest.raises((Forbidden, ProofNeeded)):
             require(act, permission)
 
 
-@pytest.mark.asvs("11.4.3")
-def test_it_is_not_in_the_database(sqlite_database) -> None:
-    token = made(admin())
-    row = db.read(lambda s, _a: s.execute(sa.text("SELECT * FROM api_token")).one(), make_act())
-    assert not any(token.removeprefix(tokens.PREFIX) in str(value) for value in row)
+@pytest.mark.asvs("10.3.2")
+def test_every_operation_asks_for_its_scope(portal):
+    act = colleague()
+    signed_in = client_of(portal, act)
+    lacking = {scope: program(portal, token(act, scopes=set(Scope) - {scope}).secret) for scope in Scope}
+    assert {name for name, one in OPERATIONS.items() if not one.scope} == {
+        "get_checkpoint",
+        "list_letters",
+        "get_letter",
+        "verify",
+    }
+    for one in (one for one in OPERATIONS.values() if one.scope):
+        assert one.scope.endswith(":read") == (one.method == "GET")
+        by_cookie = signed_in.open(address(one), method=one.method)
+        assert (by_cookie.status_code, by_cookie.www_authenticate.type) == (401, "bearer")
+        assert (
+            lacking[one.scope]
+            .open(address(one), method=one.method)
+            .json["type"]
+            .endswith("#insufficient-scope")
+        )
 
 
-@pytest.mark.parametrize("token", [None, "", "rensho_", "x", "rensho_" + "A" * 43])
-def test_no_token_no_reading(sqlite_database, token) -> None:
-    made(admin())
+@pytest.mark.asvs("10.3.3")
+def test_it_has_the_roles_of_its_seat_and_ends_with_it(empty):
+    act, entry = colleague(), {"names": {"en": "Kumo"}, "category": "games"}
+    api, (seat_id,) = program(empty, token(act).secret), column("SELECT id FROM seat")
+    assert api.post(MEMBERS, json=entry).status_code == 201
+    db.run(members.grant_roles, now(), seat_id=seat_id, roles=[Role.auditor])
+    assert (api.post(MEMBERS, json=entry).status_code, api.get(MEMBERS).status_code) == (403, 200)
+    db.run(members.end_seat, now(), seat_id=seat_id)
+    db.run(members.add_seat, now(), person_id=act.person_id, member_id=None, roles=[Role.auditor])
+    assert api.get(MEMBERS).status_code == 401
+
+
+def test_it_ends_with_its_time_and_rests_with_the_account(sqlite_database):
+    act = colleague()
+    secret = token(act).secret
+    assert used(secret, days=8.9)
     with pytest.raises(TokenNeeded):
-        used(token)
-
-
-def test_until_its_time(sqlite_database) -> None:
-    token = made(admin())
-    assert used(token, days=8.9)
+        used(secret, days=9.1)
+    with db.current().write.begin() as connection:
+        connection.exec_driver_sql("UPDATE person SET disabled_at = created_at")
     with pytest.raises(TokenNeeded):
-        used(token, days=9.1)
+        used(secret)
 
 
-def test_revoked(sqlite_database) -> None:
-    act = admin()
-    token = made(act)
-    (view,) = db.read(tokens.tokens, act)
-    db.run(tokens.revoke, act, token_id=view.id)
+def test_only_its_owner_and_administrators_see_and_revoke_it(sqlite_database):
+    owner, other, administrator = colleague(), colleague(), colleague(Role.administrator)
+    made = token(owner)
+    assert [len(db.read(tokens.tokens, one)) for one in (owner, other, administrator)] == [1, 0, 1]
+    with pytest.raises(NotFound):
+        db.run(tokens.revoke, other, token_id=made.id)
+    db.run(tokens.revoke, administrator, token_id=made.id)
     with pytest.raises(TokenNeeded):
-        used(token)
+        used(made.secret)
     with pytest.raises(Conflict):
-        db.run(tokens.revoke, act, token_id=view.id)
+        db.run(tokens.revoke, owner, token_id=made.id)
 
 
-@pytest.mark.parametrize(
-    "call",
-    [{"name": " "}, {"name": "x" * 201}, {"valid_for": timedelta(0)}, {"valid_for": timedelta(days=367)}],
-)
-def test_what_is_not_made(sqlite_database, call) -> None:
-    with pytest.raises(Invalid):
-        made(admin(), **call)
-
-
-def test_who_makes_them(sqlite_database) -> None:
+def test_what_is_not_made(sqlite_database):
+    act = colleague()
+    for wrong in (
+        {"name": " "},
+        {"name": "x" * 201},
+        {"valid_for": timedelta(0)},
+        {"valid_for": timedelta(days=367)},
+        {"scopes": []},
+    ):
+        with pytest.raises(Invalid):
+            token(act, **wrong)
     with pytest.raises(Forbidden):
-        made(make_act(Role.case_manager, Role.officer, Role.auditor, Role.counsel))
-    act = make_act(Role.administrator)
+        token(make_act(*MEMBER_ROLES, member_id="m"))
+    for_the_log = replace(
+        act, proof=Proof(Permission.token_manage, about_typed(about_of("new"), ["log:read"]), act.at)
+    )
+    assert token(for_the_log, scopes=[Scope.log_read])
     with pytest.raises(ProofNeeded):
-        made(make_act(Role.administrator, proof=Proof(None, "", act.at - timedelta(minutes=6))))
+        token(for_the_log)
 
 
-def test_it_ends_with_the_seat_of_who_made_it(database) -> None:
-    act = make_act(Role.administrator)
-    seat_id = db.run(seat, act)
-    token = made(act)
-    assert used(token).person_id == act.person_id
-    end = sa.text("UPDATE seat SET ended_at = created_at WHERE id = :id")
-    db.run(lambda s, _a: s.execute(end, {"id": seat_id}), act)
+def test_the_last_use_is_noted_once_a_minute(portal):
+    made, query = token(), "SELECT last_used_at FROM api_token"
+    api = program(portal, made.secret)
+    assert column(query) == [None]
+    api.get(MEMBERS)
+    first = column(query)
+    api.get(MEMBERS)
+    assert column(query) == first != [None]
+    assert not used(made.secret, seconds=61).is_noted
+
+
+def test_wrong_tokens_wait_and_right_ones_do_not(portal, api):
+    assert {program(portal, "rensho_x").get(MEMBERS).status_code for _ in range(23)} == {401, 429}
+    assert api.get(MEMBERS).status_code == 200
+
+
+# --- OAuth ----------------------------------------------------------------------------------------
+
+
+def granted(app, client_id: str, secret: str, **form: str):
+    return app.test_client().post(
+        "/api/oauth/token", auth=(client_id, secret), data={"grant_type": "client_credentials"} | form
+    )
+
+
+@pytest.mark.asvs("10.4.9")
+def test_an_access_token_is_narrow_short_and_ends_with_its_client(empty):
+    made = token(client=True)
+    answer = granted(empty, made.id, made.secret, scope="members:read")
+    assert (answer.json["expires_in"], answer.headers["Cache-Control"]) == (3600, "no-store")
+    api = program(empty, answer.json["access_token"])
+    assert (api.get(MEMBERS).status_code, api.get("/api/v1/campaigns").status_code) == (200, 403)
     with pytest.raises(TokenNeeded):
-        used(token)
-    db.run(lambda s, a: seat(s, a, member_id=insert(s, "member")["id"]), act)
-    with pytest.raises(TokenNeeded):  # at a member one is nobody of the association
-        used(token)
-    db.run(seat, act)
-    assert used(token)
+        used(answer.json["access_token"], minutes=61)
+    db.run(tokens.revoke, now(), token_id=made.id)
+    assert api.get(MEMBERS).status_code == granted(empty, made.id, made.secret).status_code == 401
+
+
+@pytest.mark.asvs("10.3.1", "10.4.4", "10.4.10", "10.4.11")
+def test_what_gets_no_access_token(portal):
+    made, bearer = token(client=True, scopes=[Scope.members_read]), token()
+    access = granted(portal, made.id, made.secret).json["access_token"]
+    for pair in (
+        (made.id, "x"),
+        (made.id, ""),
+        (bearer.id, made.secret),
+        (bearer.id, bearer.secret),
+        (made.id, access),
+    ):
+        assert granted(portal, *pair).json["error"] == "invalid_client"
+    assert granted(portal, made.id, made.secret, scope="members:write").json["error"] == "invalid_scope"
+    for grant in ("password", "authorization_code", "refresh_token", '"連署'):
+        assert granted(portal, made.id, made.secret, grant_type=grant).status_code == 400
+    odd = {"headers": {"Authorization": "Basic //4="}, "data": {"grant_type": "client_credentials"}}
+    assert portal.test_client().post("/api/oauth/token", **odd).status_code == 400
+    assert program(portal, made.secret).get(MEMBERS).status_code == 401
+
+
+@pytest.mark.asvs("11.4.3")
+def test_no_secret_is_in_the_database_or_the_log(portal, caplog):
+    made = token(client=True)
+    with caplog.at_level(logging.DEBUG):
+        secrets = token().secret, made.secret, granted(portal, made.id, made.secret).json["access_token"]
+    with db.current().read.connect() as connection:
+        everything = "".join(connection.connection.driver_connection.iterdump()) + caplog.text
+    assert made.id in everything
+    assert not any(one.removeprefix(tokens.PREFIX) in everything for one in secrets)
+
+
+def test_migrating_down_and_up_lets_no_token_do_more(tmp_path):
+    database = db.Database(f"sqlite:///{tmp_path / 'migrated.db'}")
+    db.use(database)
+    try:
+        db.migrate(database)
+        reading = {Scope.campaigns_read, Scope.members_read}
+        as_before, narrow = token(scopes=reading), token(scopes=[Scope.log_read])
+        db.migrate(database, "0036", down=True)
+        db.migrate(database)
+        assert used(as_before.secret).scopes == reading
+        with pytest.raises(TokenNeeded):
+            used(narrow.secret)
+    finally:
+        db.use(None)
+        database.dispose()

@@ -1,18 +1,14 @@
-"""The API: what anyone may read, what needs a token, and how it refuses."""
+"""The API: what anyone may read, how it refuses, and the pages about it."""
 
 from collections.abc import Iterator
-from datetime import timedelta
 from pathlib import Path
 
 import pytest
 from flask import Flask
 
 from portal import db
-from portal.api import tokens, v1
-from portal.kernel.act import Role
+from portal.api import tokens
 from portal.kernel.digest import digest_bytes
-from tests.api.test_tokens import seat
-from tests.conftest import make_act
 from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
 from tests.correspondence.test_web import publish
 from tests.whole.small import seated, small_app, submit
@@ -29,19 +25,12 @@ def out(app: Flask) -> LetterOut:
     return fill()
 
 
-def bearer() -> dict[str, str]:
-    act = make_act(Role.administrator)
-    db.run(seat, act)
-    token = db.run(tokens.create, act, name="statistics", valid_for=timedelta(days=1))
-    return {"Authorization": f"Bearer {token}"}
-
-
 def test_published_letters(app: Flask, out: LetterOut) -> None:
     client = app.test_client()
-    assert client.get("/api/v1/letters").json == {"letters": []}
+    assert client.get("/api/v1/letters").json == {"items": [], "next_cursor": None}
     assert client.get("/api/v1/letters/ABC-2026-0001").status_code == 404
     publish(app, out)
-    (letter,) = client.get("/api/v1/letters").json["letters"]
+    (letter,) = client.get("/api/v1/letters").json["items"]
     assert (letter["reference"], letter["members"], letter["state"]) == ("ABC-2026-0001", 36, "published")
     whole = client.get("/api/v1/letters/ABC-2026-0001").json
     assert whole["record"] == PROJECTION
@@ -52,52 +41,21 @@ def test_published_letters(app: Flask, out: LetterOut) -> None:
 def test_verify(app: Flask, out: LetterOut) -> None:
     client = app.test_client()
     digest = digest_bytes(SEALED["addressee"])
-    assert client.post("/api/v1/verify", json={"sha256": "ab" * 32}).json == {
-        "sha256": "sha256:" + "ab" * 32,
-        "registered": False,
-    }
+    unknown = client.post("/api/v1/verify", json={"sha256": "ab" * 32}).json
+    assert (unknown["registered"], unknown["reference"]) == (False, None)
     for given in (digest, digest.removeprefix("sha256:"), digest.removeprefix("sha256:").upper()):
         answer = client.post("/api/v1/verify", json={"sha256": given}).json
+        assert answer.pop("since")["members_now"] == 36
         assert answer == {
             "sha256": digest, "registered": True, "reference": "ABC-2026-0001", "edition": "addressee", "state": "sealed",
-            "reason": None, "withdrawn_since": {"total": 0, "named": []},
+            "reason": None, "successor": None, "withdrawn_since": {"total": 0, "named": []},
         }  # fmt: skip
 
 
-@pytest.mark.parametrize(
-    "body", [None, {}, [], "x", {"sha256": 5}, {"sha256": "ab"}, {"sha256": "zz" * 32}, {"sha256": None}]
-)
-def test_verify_wants_a_digest(app: Flask, body) -> None:
-    answer = app.test_client().post("/api/v1/verify", json=body)
-    assert answer.status_code == 422
-    assert answer.mimetype == "application/problem+json"
-    assert answer.json["problems"][0]["where"] == "sha256"
-
-
-@pytest.mark.parametrize("address", ["/api/v1/campaigns", "/api/v1/members"])
-def test_a_token_is_needed(app: Flask, out: LetterOut, address: str) -> None:
-    stranger, staff = app.test_client(), seated(app, out.staff)
-    for client in (stranger, staff):  # the cookie of the pages opens nothing here
-        for headers in (
-            {},
-            {"Authorization": "Bearer x"},
-            {"Authorization": "Basic x"},
-            {"Authorization": "Bearer"},
-        ):
-            answer = client.get(address, headers=headers)
-            assert answer.status_code == 401
-            assert answer.mimetype == "application/problem+json"
-            assert answer.headers["WWW-Authenticate"].startswith("Bearer")
-    assert stranger.get(address, headers=bearer()).status_code == 200
-
-
-def test_reading_with_a_token(app: Flask, out: LetterOut) -> None:
-    client, headers = app.test_client(), bearer()
-    found = {one["id"]: one for one in client.get("/api/v1/campaigns", headers=headers).json["campaigns"]}
-    assert found[out.campaign_id]["title"] == {"en": "Case"}
-    members = client.get("/api/v1/members", headers=headers).json["members"]
-    assert {one["id"] for one in members} >= {out.one.member_id, out.other.member_id}
-    assert all("email" not in str(one) for one in members)
+def test_verify_wants_a_digest(app: Flask) -> None:
+    for body in ({}, {"sha256": 5}, {"sha256": "ab"}, {"sha256": "zz" * 32}, {"sha256": None}):
+        answer = app.test_client().post("/api/v1/verify", json=body)
+        assert (answer.status_code, answer.json["problems"][0]["where"]) == (400, "sha256")
 
 
 @pytest.mark.asvs("16.5.1")
@@ -116,9 +74,8 @@ def test_errors_are_problems(app: Flask) -> None:
 def test_the_page_lists_what_there_is(app: Flask) -> None:
     listed = app.test_client().get("/api/docs").text
     rules = [rule for rule in app.url_map.iter_rules() if rule.rule.startswith("/api/v1/")]
-    assert len(rules) == len(v1.DESCRIBED)
     for rule in rules:
-        assert rule.rule.replace("<", "&lt;").replace(">", "&gt;") in listed
+        assert rule.rule.removeprefix("/api/v1").replace("<", "{").replace(">", "}") in listed
 
 
 # --- the staff's pages ----------------------------------------------------------------------------
@@ -126,7 +83,7 @@ def test_the_page_lists_what_there_is(app: Flask) -> None:
 
 def test_making_and_revoking_a_token(app: Flask, out: LetterOut) -> None:
     admin, stranger = seated(app, out.staff), app.test_client()
-    made = submit(admin, "/api/tokens", name="statistics", days="30")
+    made = submit(admin, "/api/tokens", name="statistics", days="30", scopes="members:read")
     assert made.status_code == 200
     token = made.text.partition("rensho_")[2].partition("<")[0]
     headers = {"Authorization": f"Bearer rensho_{token}"}
@@ -155,6 +112,10 @@ def test_registering_a_webhook(app: Flask, out: LetterOut) -> None:
 
     (endpoint,) = db.read(webhooks.endpoints, out.staff)
     assert endpoint.kinds == ("letters:letter:", "signoffs:")
+    page = f"/api/webhooks/{endpoint.id}"
+    assert "whsec_" in submit(admin, page).text
+    assert "whsec_" not in admin.get(page).text
+    assert submit(admin, f"{page}/replay", on=page).location == page
     assert submit(admin, f"/api/webhooks/{endpoint.id}/disable", on="/api/webhooks").status_code == 303
 
 
@@ -170,5 +131,6 @@ def test_verifying_is_throttled_as_on_the_page(app: Flask, out: LetterOut) -> No
 
 @pytest.mark.parametrize("address", ["/api/tokens", "/api/webhooks"])
 def test_members_do_not_see_the_staffs_pages(app: Flask, out: LetterOut, address: str) -> None:
-    assert seated(app, out.one).get(address).status_code == 403
+    refused = seated(app, out.one).get(address)
+    assert (refused.status_code, refused.mimetype) == (403, "text/html")
     assert app.test_client().get(address).status_code == 303

@@ -3,23 +3,28 @@
 import base64
 import hmac
 import json
+import runpy
 import threading
 from collections.abc import Iterator
+from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 import sqlalchemy as sa
+from standardwebhooks import Webhook, WebhookVerificationError
 
 from portal import db
-from portal.api import webhooks
+from portal.api import calling, webhooks
 from portal.api.model import WebhookAttempt
 from portal.audit import log
 from portal.jobs.model import Job
+from portal.jobs.worker import Worker
 from portal.kernel.act import Act, Proof, Role, system_act
 from portal.kernel.errors import Conflict, Forbidden, ProofNeeded
-from tests.conftest import make_act
+from tests.api.ground import now, running
+from tests.conftest import ROOT, make_act
 from tests.test_outward import resolves_to
 from tests.whole.rows import insert
 
@@ -100,7 +105,7 @@ def write(session, act: Act, *, kind: str = "letters:letter:issued") -> None:
 def jobs() -> list[dict]:
     def query(session, _act):
         rows = session.execute(
-            sa.select(Job.key, Job.payload).where(Job.kind == webhooks.JOB).order_by(Job.id)
+            sa.select(Job.key, Job.payload).where(Job.kind == calling.JOB).order_by(Job.id)
         )
         return [payload for _key, payload in rows]
 
@@ -136,9 +141,9 @@ def test_an_entry_is_told_signed_and_once(database, receiver) -> None:
     db.run(write, SYSTEM)  # before anybody asked
     secret = registered(receiver.url)
     db.run(write, SYSTEM)
-    assert db.run(webhooks.queue_calls, SYSTEM) == 2  # the registration itself is an entry too
-    assert db.run(webhooks.queue_calls, SYSTEM) == 0
-    deliver = webhooks.deliverer(KEY, loopback=True)
+    assert db.run(calling.queue_calls, SYSTEM) == 2  # the registration itself is an entry too
+    assert db.run(calling.queue_calls, SYSTEM) == 0
+    deliver = calling.deliverer(KEY, loopback=True)
     for payload in jobs():
         deliver(SYSTEM, payload)
     kinds = [json.loads(body)["type"] for _, body in receiver.calls]
@@ -152,7 +157,7 @@ def test_an_entry_is_told_signed_and_once(database, receiver) -> None:
     assert json.loads(body) == {
         "type": "letters.letter.issued",
         "timestamp": SYSTEM.at.strftime("%Y-%m-%dT%H:%M:%S.%fZ"),
-        "data": {"subject": "abc"},
+        "data": {"subject": "abc", "position": 2},
     }
     assert attempts() == [(204, ""), (204, "")]
 
@@ -161,20 +166,19 @@ def test_only_the_kinds_asked_for(sqlite_database, receiver) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM, kind="members:seat:added")
     db.run(write, SYSTEM)
-    assert db.run(webhooks.queue_calls, SYSTEM) == 1
+    assert db.run(calling.queue_calls, SYSTEM) == 1
 
 
 @pytest.mark.parametrize("status", [302, 400, 429, 500])
 def test_a_refusal_is_tried_again_with_the_same_id(sqlite_database, receiver, status) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
-    db.run(webhooks.queue_calls, SYSTEM)
+    db.run(calling.queue_calls, SYSTEM)
     (payload,) = jobs()
     receiver.status = status
-    deliver = webhooks.deliverer(KEY, loopback=True)
+    deliver = calling.deliverer(KEY, loopback=True)
     for _ in range(2):
-        with pytest.raises(webhooks.NotDelivered):
-            deliver(SYSTEM, payload)
+        deliver(SYSTEM, payload)
     assert len(receiver.calls) == 2  # a redirect was not followed
     assert len({headers["webhook-id"] for headers, _ in receiver.calls}) == 1
     assert attempts() == [(status, "")] * 2
@@ -183,15 +187,14 @@ def test_a_refusal_is_tried_again_with_the_same_id(sqlite_database, receiver, st
 def test_gone_means_no_more(sqlite_database, receiver) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
-    db.run(webhooks.queue_calls, SYSTEM)
+    db.run(calling.queue_calls, SYSTEM)
     (payload,) = jobs()
     receiver.status = 410
-    deliver = webhooks.deliverer(KEY, loopback=True)
-    with pytest.raises(webhooks.NotDelivered):
-        deliver(SYSTEM, payload)
+    deliver = calling.deliverer(KEY, loopback=True)
+    deliver(SYSTEM, payload)
     deliver(SYSTEM, payload)  # done: nothing to call any more
     db.run(write, SYSTEM)
-    assert db.run(webhooks.queue_calls, SYSTEM) == 0
+    assert db.run(calling.queue_calls, SYSTEM) == 0
     assert len(receiver.calls) == 1
 
 
@@ -200,10 +203,10 @@ def test_a_disabled_endpoint_is_not_called(sqlite_database, receiver) -> None:
     admin = act_of()
     (endpoint,) = db.read(webhooks.endpoints, admin)
     db.run(write, SYSTEM)
-    db.run(webhooks.queue_calls, SYSTEM)
+    db.run(calling.queue_calls, SYSTEM)
     db.run(webhooks.disable, admin, endpoint_id=endpoint.id)
     for payload in jobs():
-        webhooks.deliverer(KEY, loopback=True)(SYSTEM, payload)
+        calling.deliverer(KEY, loopback=True)(SYSTEM, payload)
     assert receiver.calls == []
     with pytest.raises(Conflict):
         db.run(webhooks.disable, admin, endpoint_id=endpoint.id)
@@ -213,9 +216,8 @@ def test_loopback_is_refused_where_it_is_not_a_test(sqlite_database, receiver) -
     """An endpoint that slipped into the table is stopped at the call as well."""
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
-    db.run(webhooks.queue_calls, SYSTEM)
-    with pytest.raises(webhooks.NotDelivered):
-        webhooks.deliverer(KEY)(SYSTEM, jobs()[0])
+    db.run(calling.queue_calls, SYSTEM)
+    calling.deliverer(KEY)(SYSTEM, jobs()[0])
     assert receiver.calls == []
     assert attempts()[0][0] is None
 
@@ -235,16 +237,88 @@ def test_who_may_register(sqlite_database) -> None:
         db.run(webhooks.register, act_of(proof=Proof(None, "", SYSTEM.at - timedelta(minutes=6))), **call)
 
 
+def test_three_days_of_tries_then_a_replay(database, receiver) -> None:
+    registered(receiver.url, "letters.letter")
+    db.run(write, SYSTEM)
+    db.run(calling.queue_calls, SYSTEM)
+    here = {"endpoint_id": db.read(webhooks.endpoints, SYSTEM)[0].id}
+    worker, at, receiver.status = Worker({calling.JOB: calling.deliverer(KEY, loopback=True)}), SYSTEM.at, 500
+    while at:
+        assert db.read(calling.given_up, SYSTEM, **here) == []
+        assert not worker.run_once(at - timedelta(seconds=1))
+        assert worker.run_once(at)
+        last = db.read(calling.attempts, SYSTEM, **here).rows[0]
+        at = last.again_at
+    assert (len(receiver.calls), (last.at - SYSTEM.at).days) == (10, 3)
+    receiver.status = 204
+    for which in (None, last.id):
+        assert db.run(calling.replay, SYSTEM, attempt_id=which, **here) == 1
+        assert worker.run_once(last.at)
+        assert db.read(calling.given_up, SYSTEM, **here) == []
+    assert len(receiver.calls) == 12
+    assert len({(headers["webhook-id"], body) for headers, body in receiver.calls}) == 1
+
+
+# --- as the specification's own library sees them ---------------------------------------------------
+
+
+def called(receiver: Receiver, **ago: float) -> tuple[dict[str, str], bytes]:
+    """The call for a new entry, made so long ago."""
+    db.run(write, SYSTEM)
+    db.run(calling.queue_calls, SYSTEM)
+    calling.deliverer(KEY, loopback=True)(system_act(now().at - timedelta(**ago)), jobs()[-1])
+    headers, body = receiver.calls[-1]
+    return {name: value for name, value in headers.items() if name.startswith("webhook-")}, body
+
+
+def test_the_sample_receiver_takes_ours_once_and_nothing_altered_or_stale(
+    sqlite_database, receiver, tmp_path
+) -> None:
+    secret, events = registered(receiver.url, "letters:"), []
+    headers, body = called(receiver)
+    stale, its_body = called(receiver, minutes=6)
+    sample = runpy.run_path(str(ROOT / "docs" / "webhook_receiver.py"))["receiver"]
+    with running(sample(secret, str(tmp_path / "seen.db"), events.append, port=0)) as url:
+        for name, call, status in (
+            ("altered", (headers, body.replace(b"issued", b"erased")), 401),
+            ("genuine", (headers, body), 204),
+            ("replayed", (headers, body), 208),
+            ("replayed under another id", (headers | {"webhook-id": "msg_other"}, body), 401),
+            ("stale", (stale, its_body), 401),
+            (
+                "stale, with a new time",
+                (stale | {"webhook-timestamp": headers["webhook-timestamp"]}, its_body),
+                401,
+            ),
+            ("unsigned", ({}, body), 401),
+        ):
+            assert calling.post(url, *call, loopback=True) == (status, ""), name
+    assert events == [json.loads(body)]
+
+
+@pytest.mark.parametrize(
+    ("hours", "at_once", "both"), [(23, False, True), (25, False, False), (0, True, False)]
+)
+def test_the_old_secret_signs_for_a_day(sqlite_database, receiver, hours, at_once, both) -> None:
+    old, then = registered(receiver.url, "letters:"), system_act(now().at - timedelta(hours=hours))
+    (endpoint,) = db.read(webhooks.endpoints, then)
+    new = db.run(webhooks.rotate, then, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once)
+    headers, body = called(receiver)
+    assert Webhook(new).verify(body, headers)
+    with nullcontext() if both else pytest.raises(WebhookVerificationError):
+        Webhook(old).verify(body, headers)
+
+
 # --- server-side request forgery: tests/test_outward.py ---------------------------------------------
 
 
 def test_what_stops_a_call_is_noted(monkeypatch) -> None:
     tried = resolves_to(monkeypatch, "1.1.1.1", "169.254.169.254")
-    status, detail = webhooks.post("https://hooks.example/x", {}, b"")
+    status, detail = calling.post("https://hooks.example/x", {}, b"")
     assert (status, tried) == (None, [])
     assert "not public" in detail
     tried = resolves_to(monkeypatch, "1.1.1.1")
-    status, detail = webhooks.post("https://hooks.example:8443/x", {}, b"")
+    status, detail = calling.post("https://hooks.example:8443/x", {}, b"")
     assert (status, tried) == (None, [("1.1.1.1", 8443)])
     assert "ConnectionRefusedError" in detail
-    assert webhooks.post("http://hooks.example/x", {}, b"")[1] == "the address is not allowed"
+    assert calling.post("http://hooks.example/x", {}, b"")[1] == "the address is not allowed"

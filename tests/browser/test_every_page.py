@@ -11,6 +11,7 @@ from typing import ClassVar
 
 import pytest
 
+from portal.api.v1 import OPERATIONS
 from portal.web.responses import CONTENT_SECURITY_POLICY
 from tests.browser import pages
 from tests.browser.pages import Violation
@@ -23,9 +24,8 @@ MOST_BYTES = 100_000
 MOST_REQUESTS = 5
 CRAMPED = {"scrolls sideways", "text is cut off", "texts overlap"}
 NO_PAGE = {
-    "api.campaigns": "JSON for programs, with a token",
-    "api.letter": "JSON for programs, with a token",
-    "api.members": "JSON for programs, with a token",
+    **{f"v1.{name}": "for programs" for name, one in OPERATIONS.items() if one.method == "GET"},
+    "api.feed": "for calendar programs",
     "assets.file": "a style sheet or a script, loaded by every page",
     "audit.bundle": "a file of the log, for programs (C2SP)",
     "audit.tile": "a file of the log, for programs (C2SP)",

@@ -138,3 +138,5 @@ def test_a_name_is_taken_off_in_the_open(served):
         page = app.test_client().get(address.format(issued.letter.reference)).text
         assert "had its name taken off" in page
         assert "Company 0" not in page
+    told = app.test_client().get(f"/api/v1/letters/{issued.letter.reference}")
+    assert (told.json["since"]["entries"][0]["kind"], "Company 0" in told.text) == ("unnaming", False)

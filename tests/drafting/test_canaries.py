@@ -18,6 +18,7 @@ from portal.drafting import audience, commenting, discussing, proposing
 from portal.drafting.audience import Audience, SharedWhen
 from portal.drafting.wording import Change, ChangeKind
 from portal.kernel.act import Role, new_id
+from tests.access import BY_TOKEN
 from tests.conftest import make_act
 from tests.drafting.test_commenting import allow, block, latest, member, say_something
 from tests.paper.reading import text_of
@@ -88,7 +89,7 @@ class Planted:
                 },
             )
             for rule in self.app.url_map.iter_rules()
-            if method in rule.methods and rule.endpoint != "static"
+            if method in rule.methods and rule.endpoint not in {"static", *BY_TOKEN}
         }
 
 

@@ -13,7 +13,7 @@ from tests.whole.access.world import world
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(20_000)]
 NOBODYS = {
-    "api.verify", "identity.company_link", "identity.new_address", "identity.passkey", "identity.passkey_options",
+    "v1.access_token", "v1.verify", "identity.company_link", "identity.new_address", "identity.passkey", "identity.passkey_options",
     "identity.recovery_text", "identity.remove_app", "identity.reset", "identity.second", "identity.second_factor",
     "identity.sign_in", "members.seats",
 }  # fmt: skip

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from portal import db, outward
-from portal.api import webhooks
+from portal.api import calling
 from portal.files import bucket as buckets
 from portal.files.place import OutOfReach
 from portal.files.store import FileStore
@@ -84,21 +84,22 @@ class Mail(Neighbour):
 class Webhook(Neighbour):
     """An endpoint is told of an entry, once it listens."""
 
-    seconds = webhooks.TIMEOUT
+    seconds = calling.TIMEOUT
 
     def __init__(self, request):
         self.server = request.getfixturevalue("receiver")
         self.behind = self.server.server_port
-        self.worker = Worker({webhooks.JOB: webhooks.deliverer(KEY, loopback=True)})
+        self.worker = Worker({calling.JOB: calling.deliverer(KEY, loopback=True)})
 
     def begin(self, port):
         self.secret = registered(f"https://localhost:{port}/hook", "letters:")
         db.run(write, system_act(NOW))
-        db.run(webhooks.queue_calls, system_act(NOW))
+        db.run(calling.queue_calls, system_act(NOW))
 
     def try_it(self, at):
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(webhooks, "TIMEOUT", self.limit)
+            patch.setattr(calling, "TIMEOUT", self.limit)
+            patch.setattr(calling, "RETRIES", [timedelta(minutes=1)] * len(TROUBLES))
             assert self.worker.run_once(at)
             assert not self.worker.run_once(at), "it is not tried again at once"
 

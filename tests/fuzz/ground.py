@@ -21,6 +21,7 @@ from werkzeug.exceptions import HTTPException
 
 from portal import db
 from portal.api import tokens
+from portal.api.scopes import Scope
 from portal.kernel.act import system_act
 from tests.conftest import ROOT
 from tests.fuzz.asked import Fields, Known, Upload
@@ -107,19 +108,20 @@ class Ground:
         return sorted(found)
 
     def _tokens(self) -> Sequence[str]:
-        """Tokens of the API: a good one, one that was revoked, one that is over, and one of who has no seat."""
+        """Tokens of the API: a good one, one that was revoked, one that is over, and an OAuth client's secret."""
         now = datetime.now(UTC)
 
-        def token(days_ago: int, who: str) -> str:
-            at = now - timedelta(days=days_ago)
-            act = replace(system_act(at), person_id=self.made.personas[who].person_id)
-            return db.run(tokens.create, act, name="Odd", valid_for=timedelta(days=9))
+        def token(days_ago: int, *, client: bool = False) -> tokens.Made:
+            act = replace(
+                system_act(now - timedelta(days=days_ago)), person_id=self.made.personas["auditor"].person_id
+            )
+            return db.run(
+                tokens.create, act, name="Odd", valid_for=timedelta(days=9), scopes=list(Scope), client=client
+            )
 
-        good, over, seatless = token(0, "administrator"), token(10, "administrator"), token(0, "ended seat")
-        revoked = token(0, "administrator")
-        newest = db.read(tokens.tokens, system_act(now))[0]
-        db.run(tokens.revoke, system_act(now), token_id=newest.id)
-        return good, good, over, seatless, revoked
+        good, revoked = token(0), token(0)
+        db.run(tokens.revoke, system_act(now), token_id=revoked.id)
+        return [one.secret for one in (good, good, token(10), token(0, client=True), revoked)]
 
     @cached_property
     def files(self) -> Sequence[str]:

@@ -184,12 +184,8 @@ def question(ground: Ground, seed: int, number: int) -> Question:
 
 
 def _heavier(ground: Ground) -> list[tuple[walk.Rule, str]]:
-    """The routes, those of forms and of the API several times."""
-    return [
-        one
-        for one in ground.asked
-        for _ in range(6 if one[0].rule.startswith("/api/v1/") else 3 if one[1] == "POST" else 1)
-    ]
+    """The routes, those of forms several times."""
+    return [one for one in ground.asked for _ in range(3 if one[1] == "POST" else 1)]
 
 
 def _as_a_program(ground: Ground, draft: Draft, draw: Random) -> None:

@@ -87,7 +87,7 @@ def test_a_page_comes_from_what_is_no_address(plain, address):
 
 def test_a_program_sends_deep_json(plain):
     answer = plain.test_client().post("/api/v1/verify", data=DEEP, content_type="application/json")
-    assert answer.status_code == 422
+    assert answer.status_code == 400
     answer = plain.test_client().post("/api/v1/verify", data="[]" * 9_999, content_type="application/json")
     assert answer.status_code == 413
 

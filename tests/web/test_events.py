@@ -41,7 +41,7 @@ def test_a_form_without_its_token_and_a_page_that_is_not_theirs(app, caplog):
     caplog.set_level(logging.WARNING, LOGGER)
     client = app.test_client()
     client.post("/sign-in", data={"email": "a@b.example", "password": "secret phrase"})
-    client.post("/api/v1/verify", json={})
+    client.post("/api/v1/verify", json={"sha256": "0" * 64})
     client.get("/api/v1/campaigns", headers={"Authorization": "Bearer a-token-of-theirs"})
     found = [(one["status"], one["route"]) for one in lines(caplog)]
     assert found == [(400, "/sign-in"), (401, "/api/v1/campaigns")]

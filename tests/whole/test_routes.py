@@ -34,6 +34,11 @@ def routes(app: Flask) -> list[Rule]:
     return [rule for rule in app.url_map.iter_rules() if rule.endpoint != "static"]
 
 
+def pages(app: Flask) -> list[Rule]:
+    """Without the API, where no cookie counts (tests/api/test_tokens.py)."""
+    return [rule for rule in routes(app) if not rule.endpoint.startswith("v1.")]
+
+
 @pytest.mark.asvs("8.2.1")
 def test_every_route_declares_who_may_use_it(app: Flask) -> None:
     with app.app_context():
@@ -52,11 +57,11 @@ def test_every_permission_has_a_rule() -> None:
 
 def test_a_view_is_reached_by_one_method_of_reading_or_writing(app: Flask) -> None:
     """Nothing but GET and POST, which is what browsers' forms and our CSRF protection know."""
-    for rule in routes(app):
+    for rule in pages(app):
         assert set(rule.methods or ()) <= {"GET", "HEAD", "OPTIONS", "POST"}, rule.rule
 
 
-WITHOUT_TOKEN = {"api.verify", "policy_reports"}
+WITHOUT_TOKEN = {"policy_reports"}
 """What programs send by themselves, and what does nothing in anybody's name."""
 
 
@@ -64,7 +69,7 @@ def test_only_programs_post_without_a_form_token(app: Flask) -> None:
     exempt = app.extensions["csrf"]._exempt_views
     views = (app.view_functions[endpoint] for endpoint in WITHOUT_TOKEN)
     assert exempt == {f"{view.__module__}.{view.__name__}" for view in views}
-    assert not app.extensions["csrf"]._exempt_blueprints
+    assert app.extensions["csrf"]._exempt_blueprints == {app.blueprints["v1"]}
 
 
 @pytest.mark.parametrize("method", ["POST"])
@@ -72,7 +77,7 @@ def test_only_programs_post_without_a_form_token(app: Flask) -> None:
 def test_a_post_without_a_form_token_is_refused(app: Flask, personas, method: str) -> None:
     with app.app_context():
         client = sign_in(app, next(iter(chosen(personas, "staff"))))
-        for rule in routes(app):
+        for rule in pages(app):
             if method in (rule.methods or ()) and rule.endpoint not in WITHOUT_TOKEN:
                 path = re.sub(r"<[^>]+>", "0" * 32, re.sub(r"<int:[^>]+>", "1", rule.rule))
                 answer = client.open(path, method=method, data={})
@@ -158,7 +163,7 @@ def ids_of(installation: Installation, table: str, member_id: str) -> list[str]:
 def private_rules(app: Flask) -> list[tuple[Rule, str]]:
     """Routes with one id, and the table it is of."""
     found = []
-    for rule in routes(app):
+    for rule in pages(app):
         if len(rule.arguments) == 1 and (name := next(iter(rule.arguments))).endswith("_id"):
             table = ALIASES.get(name[:-3], name[:-3])
             if table in Base.metadata.tables:

@@ -32,6 +32,7 @@ from portal.works import service as works
 from portal.works.identifiers import check
 from portal.works.rows import CoOwner, Kind, Listing, OtherTitle, Right, Role, WorkRow
 from portal.works.tables import read
+from tests.access import BY_TOKEN
 from tests.journeys.stage import an_officer, the_brief
 from tests.paper.reading import text_of as paper_of
 from tests.whole.proof import ProofingClient, page, text_of
@@ -179,7 +180,7 @@ def addresses(made: Planted, method: str = "GET") -> set[str]:
     return {
         adapter.build(rule.endpoint, _values(rule, {**place, "kind": kind}))
         for rule in made.app.url_map.iter_rules()
-        if method in (rule.methods or ()) and rule.endpoint != "static"
+        if method in (rule.methods or ()) and rule.endpoint not in {"static", *BY_TOKEN}
         for place in made.places
         for kind in (("csv", "xlsx", "json", "txt") if "kind" in rule.arguments else ("",))
     }

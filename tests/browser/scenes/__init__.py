@@ -5,7 +5,7 @@ Each is brought about as people bring it about, in the browser, and looked at li
 
 from playwright.sync_api import Browser
 
-from tests.browser.scenes import campaigning, inviting, people, refusing, signing_in, voting
+from tests.browser.scenes import campaigning, inviting, people, programs, refusing, signing_in, voting
 from tests.browser.scenes.directing import Director
 from tests.browser.site import Site
 from tests.browser.walk import Found, Seen
@@ -36,6 +36,7 @@ def play_scenes(
         people.an_authority(director)
         people.an_account_shut(director)
         people.companies_that_belong_together(director)
+        programs.a_token_and_a_webhook(director)
         campaigning.a_vote_being_prepared(director)
         campaigning.a_reservation(director)
         campaigning.a_title_of_two(director)

@@ -275,8 +275,10 @@ def _periods(_made: World) -> Body:
 Maker = Body | Callable[[World], Body]
 BODIES: Mapping[str, Maker] = {
     "api.disable": {}, "api.revoke": {},
-    "api.tokens": {"name": "Another", "days": "9"},
-    "api.verify": {},
+    "api.tokens": {"name": "Another", "days": "9", "scopes": "log:read"},
+    "api.calendar": {}, "api.end_feed": {}, "api.replay": {}, "api.webhook": {},
+    "api.exports": {"table": "members", "kind": "csv"},
+    "v1.access_token": {}, "v1.verify": {},
     "api.webhooks": {"url": "https://hooks.example/other", "kinds": ""},
     "campaigns.answer": {"answer": "join"},
     "campaigns.ask": lambda made: {"member": made.things["elsewhere"]["member_id"], "campaign": made.things["own"]["campaign_id"]},

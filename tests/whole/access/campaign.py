@@ -11,6 +11,7 @@ from flask import Flask
 
 from portal import db
 from portal.api import tokens, webhooks
+from portal.api.scopes import Scope
 from portal.campaigns import service as campaigns
 from portal.correspondence import negotiating
 from portal.correspondence import service as correspondence
@@ -384,12 +385,13 @@ def _claim(staff: Act, seat_id: str, house: Any) -> dict[str, str]:
     return {"authority_id": claim.id, "file_id": _first("authority_file", authority_id=claim.id)}
 
 
-def programs(app: Flask, staff: Act) -> dict[str, str]:
-    """A token and a webhook endpoint of the association; last of all, for it would be told of everything."""
-    db.run(tokens.create, staff, name="Board", valid_for=timedelta(days=9))
+def programs(app: Flask, staff: Act, member: Act) -> dict[str, str]:
+    """A token, a member's calendar and a webhook endpoint; last of all, for it would be told of everything."""
+    token = db.run(tokens.create, staff, name="Board", valid_for=timedelta(days=9), scopes=list(Scope))
+    feed = db.run(tokens.subscribe, member)
     secret = app.extensions["rensho-settings"].secret_key
     db.run(webhooks.register, staff, url="https://hooks.example/in", kinds=(), secret_key=secret)
-    return {"token_id": _first("api_token"), "endpoint_id": _first("webhook_endpoint")}
+    return {"token_id": token.id, "feed_token": feed.secret, "endpoint_id": _first("webhook_endpoint")}
 
 
 def _seat_of(member_id: str, key: str) -> str:

@@ -26,7 +26,7 @@ from tests.whole.crawl import Alike, local
 pytestmark = pytest.mark.timeout(1_800)  # all of it is done by the first test that asks
 STRANGERS = {"anonymous", "disabled"}
 SEATLESS = {"no seat", "ended seat"}
-EXEMPT = {"session": {"last_seen_at"}}
+EXEMPT = {"session": {"last_seen_at"}, "api_token": {"last_used_at"}}
 EXEMPT_TABLES = {"throttle", "letter_editor"}
 """What a GET may change (DESIGN §3.9). No sign-in with a company's account is begun here: its provider is silent."""
 
@@ -175,7 +175,6 @@ def test_every_post_is_sent_with_what_does_it(walked: Walked) -> None:
         if not any(cell["own"] in {"200", "204", "303"} for cell in one.cells.values())
     ]
     assert useless == [
-        "api.verify",  # of no digest
         "identity.company_link",  # nobody answers at the provider's address
         "identity.new_address",  # by a link that is none
         "identity.passkey",  # signing in, with nothing given
@@ -187,6 +186,8 @@ def test_every_post_is_sent_with_what_does_it(walked: Walked) -> None:
         "identity.second_factor",
         "identity.sign_in",
         "members.seats",  # nobody has seat 000…
+        "v1.access_token",  # of no client
+        "v1.verify",  # of no digest
     ]
 
 
@@ -248,6 +249,8 @@ def test_what_does_not_exist_is_found_by_nobody(walked: Walked, table: dict[tupl
     for one in table.values():
         if one.endpoint == "identity.oidc_start":
             continue  # who is signed in is led home, whatever the address names
+        if one.endpoint.startswith("v1.") and one.cells["administrator"]["own"] == "401":
+            continue  # without a token nothing is looked for
         for persona in (*MEMBERS_ALONE, *STAFF_ALONE):
             for whose in {"none", "mixed"} & set(one.cells[persona]):
                 assert one.cells[persona][whose] in {"403", "404"}, f"{one.address} as {persona}"

@@ -13,6 +13,7 @@ from werkzeug.routing import Rule
 from werkzeug.test import TestResponse
 
 from portal import db
+from portal.api.v1 import OPERATIONS
 from portal.web.requests import access_of
 from tests.whole.access.bodies import body_for
 from tests.whole.access.campaign import FIXED
@@ -49,6 +50,7 @@ _EARLY: Final = {"campaign_id": "early_campaign_id"}
 _CORRECTED: Final = {"round_id": "corrected_round_id"}
 _MENDING: Final = {"campaign_id": "mending_campaign_id"}
 IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
+    "api.feed": {"token": "feed_token"},
     "campaigns.answer": {"campaign_id": "asked_campaign_id"},
     "campaigns.stage": _EARLY,
     "correspondence.confirm": {"delivery_id": "dispatched_id"},
@@ -131,11 +133,16 @@ class Line:
 
 
 def routes(made: World) -> list[tuple[Rule, str]]:
-    """Every route with each of its methods; HEAD is compared with GET, and OPTIONS says what there is."""
+    """Every route with each of its methods; HEAD is compared with GET, and OPTIONS says what there is.
+
+    Without what a token sends JSON to: it is no form, and tests/api goes through all of it.
+    """
+    by_token = {f"v1.{name}" for name, one in OPERATIONS.items() if one.scope and one.method != "GET"}
     return [
         (rule, method)
         for rule in sorted(made.app.url_map.iter_rules(), key=lambda rule: (rule.endpoint, rule.rule))
         for method in sorted((rule.methods or set()) - {"HEAD", "OPTIONS"})
+        if rule.endpoint not in by_token
     ]
 
 

@@ -200,7 +200,7 @@ def _fill(made: World) -> None:
         things["seatless_person_id"] = _seatless(system, whose)
         things["mailed_token"] = "no-such-token"
     made.things["own"]["twin_id"] = _company(staff, "twin", 4)  # takes part in nothing
-    fixed = {**_files(made), **campaign.programs(made.app, campaign.fresh(staff))}
+    fixed = {**_files(made), **campaign.programs(made.app, campaign.fresh(staff), acting["own"])}
     for whose in ("own", "other", "elsewhere"):
         made.things[whose] |= fixed
     made.things["own"]["token"], made.things["other"]["token"] = _tokens(made, here)

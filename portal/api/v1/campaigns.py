@@ -1,0 +1,238 @@
+"""Campaigns, who takes part in them, and their exhibits."""
+
+from datetime import datetime
+from typing import Annotated, Any
+
+from pydantic import Field
+from sqlalchemy.orm import Session
+
+from portal.api.operations import WITH_FILE, Group
+from portal.api.scopes import Scope
+from portal.api.shapes import (
+    Address,
+    Download,
+    Given,
+    Id,
+    IfMatch,
+    Instant,
+    Line,
+    Lines,
+    Page,
+    Paging,
+    Paragraphs,
+    Prose,
+    Shown,
+    Texts,
+    Upload,
+)
+from portal.campaigns import service as campaigns
+from portal.evidence import service as evidence
+from portal.kernel.act import Act, Permission, require
+from portal.kernel.errors import Invalid, Problem
+from portal.kernel.sentence import say
+from portal.letters.house import House
+from portal.members import service as members
+
+api = Group("campaigns", say("Campaigns"))
+READ, WRITE = Scope.campaigns_read, Scope.campaigns_write
+
+
+class AddresseeEntry(Given):
+    """To whom the letters go; texts by language."""
+
+    names: Lines
+    office: Lines = Field(default_factory=dict)
+    person: Lines = Field(default_factory=dict)
+    address: Address = Field(default_factory=dict)
+    email: Annotated[str, Field(max_length=320)] | None = None
+
+
+class CampaignEntry(Given):
+    """All that is said of a campaign; texts by language."""
+
+    title: Lines
+    summary: Paragraphs = Field(default_factory=dict)
+    addressee: AddresseeEntry
+    order_rule: members.OrderRule = members.OrderRule.gojuon
+
+    def values(self) -> dict[str, Any]:
+        """As the use cases take it: an office or a person that there is not is None."""
+        values = self.model_dump(mode="json")
+        values["addressee"] |= {key: values["addressee"][key] or None for key in ("office", "person")}
+        return values
+
+
+class Addressee(Shown):
+    """To whom the letters go."""
+
+    names: Texts
+    office: Texts
+    person: Texts
+    address: dict[str, list[str]]
+    email: str | None
+
+
+class Campaign(Shown):
+    """One dispute with one addressee."""
+
+    id: str
+    title: Texts
+    stage: campaigns.Stage
+    summary: Texts
+    addressee: Addressee
+    order_rule: str
+    created_at: datetime
+
+
+class StageMove(Given):
+    """Where a campaign goes, and what moved it."""
+
+    stage: campaigns.Stage
+    reason: Annotated[str, Field(max_length=2_000)] = ""
+
+
+class Asking(Given):
+    """Members that are to be asked."""
+
+    member_ids: Annotated[list[Id], Field(max_length=5_000)]
+
+
+class Asked(Shown):
+    """How many members were asked that had not been before."""
+
+    asked: int
+
+
+class Participant(Shown):
+    """A member that was asked to take part."""
+
+    campaign_id: str
+    member_id: str
+    names: Texts
+    state: Annotated[str, Field(description="invited, joined, declined or left.")]
+    invited_at: datetime
+    answered_at: datetime | None
+    reason: str | None
+
+
+class ExhibitEntry(Given):
+    """An observed output with its file; texts by language."""
+
+    title: Lines
+    captured_at: Instant
+    file: Upload
+    note: Paragraphs = Field(default_factory=dict)
+    url: Prose | None = None
+    prompt: Annotated[str, Field(max_length=10_000)] | None = None
+    product: Line | None = None
+    pictured: Annotated[bool, Field(description="Whether the letter shows the file, if it is a picture.")] = (
+        True
+    )
+
+
+class Exhibit(Shown):
+    """One observed output; `size` in bytes."""
+
+    id: str
+    campaign_id: str
+    number: int
+    title: Texts
+    note: Texts
+    url: str | None
+    prompt: str | None
+    product: str | None
+    captured_at: datetime
+    file_name: str
+    size: int
+    sha256: str
+
+
+def _campaign(view: campaigns.CampaignView) -> Campaign:
+    texts = {key: view.addressee.get(key) or {} for key in ("names", "office", "person", "address")}
+    return Campaign.of(view, addressee={**texts, "email": view.addressee.get("email")})
+
+
+@api.at("GET /campaigns", READ, say("List the campaigns"))
+def list_campaigns(session: Session, act: Act, paging: Paging) -> Page[Campaign]:
+    """The oldest first."""
+    return paging.page(map(_campaign, campaigns.list_for(session, act)))
+
+
+@api.at("POST /campaigns", WRITE, say("Open a campaign"), creates="/campaigns/{id}")
+def create_campaign(session: Session, act: Act, body: CampaignEntry) -> Campaign:
+    """At the stage of quiet outreach; no member hears of it yet."""
+    return _campaign(campaigns.create(session, act, **body.values()))
+
+
+@api.at("GET /campaigns/{campaign_id}", READ, say("Read a campaign"))
+def get_campaign(session: Session, act: Act, campaign_id: Id) -> Campaign:
+    """With its addressee and stage."""
+    return _campaign(campaigns.get(session, act, campaign_id))
+
+
+@api.at("PUT /campaigns/{campaign_id}", WRITE, say("Change a campaign"))
+def edit_campaign(
+    session: Session, act: Act, campaign_id: Id, body: CampaignEntry, if_match: IfMatch
+) -> Campaign:
+    """Replaces the whole entry. A vote that is open keeps the addressee it was opened with."""
+    campaigns.hold(session, campaign_id)
+    if_match.require(get_campaign(session, act, campaign_id))
+    return _campaign(campaigns.edit(session, act, campaign_id=campaign_id, **body.values()))
+
+
+@api.at("POST /campaigns/{campaign_id}/stage", WRITE, say("Move a campaign to another stage"))
+def move_stage(session: Session, act: Act, campaign_id: Id, body: StageMove) -> Campaign:
+    """409 for a step that the ladder does not have."""
+    return _campaign(campaigns.move_stage(session, act, campaign_id=campaign_id, **body.model_dump()))
+
+
+@api.at("GET /campaigns/{campaign_id}/participants", READ, say("List who was asked to take part"))
+def list_participants(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Participant]:
+    """With what each has answered."""
+    require(act, Permission.board_read)
+    found = campaigns.participants(session, campaigns.get(session, act, campaign_id).id)
+    names = members.member_names(session, [one.member_id for one in found])
+    shown = (Participant.of(one, campaign_id=campaign_id, names=names[one.member_id]) for one in found)
+    return paging.page(shown, lambda one: one.member_id)
+
+
+@api.at("POST /campaigns/{campaign_id}/participants", WRITE, say("Ask members to take part"))
+def ask_members(session: Session, act: Act, campaign_id: Id, body: Asking) -> Asked:
+    """Their people get a mail. Who was asked before is left alone."""
+    if set(body.member_ids) - members.members(session, body.member_ids).keys():
+        raise Invalid([Problem("member_ids", say("There is no such member in the registry."))])
+    return Asked(
+        asked=campaigns.invite_members(session, act, campaign_id=campaign_id, member_ids=body.member_ids)
+    )
+
+
+@api.at("GET /campaigns/{campaign_id}/exhibits", READ, say("List the exhibits"))
+def list_exhibits(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Exhibit]:
+    """In the order in which they were added."""
+    return paging.page(map(Exhibit.of, evidence.list_exhibits(session, act, campaign_id=campaign_id)))
+
+
+@api.at(
+    "POST /campaigns/{campaign_id}/exhibits",
+    WRITE,
+    say("Add an exhibit"),
+    creates="/exhibits/{id}",
+    most_bytes=WITH_FILE,
+)
+def add_exhibit(session: Session, act: Act, campaign_id: Id, body: ExhibitEntry, house: House) -> Exhibit:
+    """It gets the next number, and is never changed."""
+    said = body.model_dump(exclude={"file"}) | {"data": body.file.read(), "file_name": body.file.safe_name}
+    return Exhibit.of(evidence.add(session, act, campaign_id=campaign_id, files=house.files, **said))
+
+
+@api.at("GET /exhibits/{exhibit_id}", READ, say("Read an exhibit"))
+def get_exhibit(session: Session, act: Act, exhibit_id: Id) -> Exhibit:
+    """Without its file."""
+    return Exhibit.of(evidence.exhibit(session, act, exhibit_id=exhibit_id))
+
+
+@api.at("GET /exhibits/{exhibit_id}/file", READ, say("Download an exhibit’s file"))
+def download_exhibit(session: Session, act: Act, exhibit_id: Id) -> Download:
+    """The bytes as they were given."""
+    view = evidence.exhibit(session, act, exhibit_id=exhibit_id)
+    return Download(view.file_name, view.sha256)

@@ -1,0 +1,247 @@
+"""The registry, its import, seats and invitations."""
+
+from datetime import datetime
+from typing import Annotated, Literal
+
+from pydantic import Field
+from sqlalchemy.orm import Session
+
+from portal.api.operations import Group
+from portal.api.scopes import Scope
+from portal.api.shapes import WHOLE, Given, Id, IfMatch, Line, Page, Paging, Shown, Texts, Upload
+from portal.kernel.act import Act
+from portal.kernel.errors import Invalid, NotFound
+from portal.kernel.sentence import say
+from portal.members import service as members
+
+api = Group("members", say("Members and people"))
+READ, WRITE = Scope.members_read, Scope.members_write
+
+
+class Names(Given):
+    """The legal name in Latin letters, in Japanese script, or both."""
+
+    en: Line = ""
+    ja: Line = ""
+
+
+class MemberEntry(Given):
+    """All that the registry says of a member."""
+
+    code: Line | None = None
+    names: Names
+    reading: Annotated[Line, Field(description="In katakana; needed with a Japanese name.")] = ""
+    kind: Literal["company", "association"] = "company"
+    category: Annotated[str, Field(min_length=1, max_length=64, examples=["animation"])]
+    country: Annotated[str, Field(pattern="^[A-Z]{2}$", description="ISO 3166-1.")] = "JP"
+    weight: Annotated[int, Field(ge=1, le=1_000_000), WHOLE] = 1
+    corporate_number: Line | None = None
+    lei: Line | None = None
+    contact_email: Annotated[str, Field(max_length=320)] = ""
+
+    def row(self) -> members.MemberRow:
+        """As the registry takes it."""
+        cells = {
+            "slug": self.code,
+            "name_en": self.names.en,
+            "name_ja": self.names.ja,
+            "name_kana": self.reading,
+        }
+        return members.member_row(self.model_dump(exclude={"weight"}) | cells, weight=self.weight)
+
+
+class Member(Shown):
+    """A company, or another association, in the registry."""
+
+    id: str
+    code: str | None
+    names: Texts
+    reading: str
+    kind: str
+    category: str
+    country: str
+    weight: int
+    corporate_number: str | None
+    lei: str | None
+    contact_email: str
+    left_at: datetime | None
+
+
+class RegistryFile(Given):
+    """A members table, CSV or XLSX."""
+
+    file: Upload
+
+
+class RegistryImport(RegistryFile):
+    """A members table whose difference to the registry was looked at."""
+
+    digest: Annotated[Line, Field(description="That of the difference.")]
+
+
+class Change(Shown):
+    """One cell that is another in the file."""
+
+    column: str
+    before: str
+    after: str
+
+
+class ImportLine(Shown):
+    """One row of the file."""
+
+    line: int
+    outcome: Annotated[str, Field(description="new, changed or same.")]
+    member_id: str | None
+    names: Texts
+    changes: list[Change]
+
+
+class Difference(Shown):
+    """What a file would make of the registry."""
+
+    digest: str
+    lines: list[ImportLine]
+    absent: Annotated[list[str], Field(description="Ids of members that the file lacks; they stay.")]
+
+
+class Imported(Shown):
+    """The members that were entered or changed."""
+
+    members: list[Member]
+
+
+class Seat(Shown):
+    """A person's place at a member, or without `member_id` at the association."""
+
+    id: str
+    member_id: str | None
+    person_name: str
+    email: str
+    title: Texts
+    roles: Annotated[list[str], Field(description="Those in effect.")]
+    unverified: Annotated[bool, Field(description="Whether a role that binds waits for its authority.")]
+    rests: Annotated[bool, Field(description="Whether the account is disabled.")]
+
+
+class Invitation(Shown):
+    """The offer of a seat; never its link."""
+
+    id: str
+    member_id: str | None
+    name: str
+    email: str
+    roles: list[str]
+    state: Annotated[str, Field(description="pending, accepted, declined or redirected.")]
+    sent_at: datetime
+    expires_at: datetime
+    undelivered: bool
+
+
+def _member(view: members.MemberView) -> Member:
+    return Member.of(view, code=view.slug)
+
+
+def _seats(session: Session, act: Act, member_id: str | None) -> list[Seat]:
+    return [
+        Seat.of(one, roles=sorted(one.roles)) for one in members.list_seats(session, act, member_id=member_id)
+    ]
+
+
+def _invitation(view: members.InvitationView) -> Invitation:
+    return Invitation.of(view, roles=sorted(view.roles))
+
+
+@api.at("GET /members", READ, say("List the members"))
+def list_members(session: Session, act: Act, paging: Paging) -> Page[Member]:
+    """Without those that have left."""
+    return paging.page(map(_member, members.list_members(session, act)))
+
+
+@api.at("POST /members", WRITE, say("Enter a member"), creates="/members/{id}")
+def create_member(session: Session, act: Act, body: MemberEntry) -> Member:
+    """409 where another member has its code, corporate number or LEI."""
+    return _member(members.create_member(session, act, row=body.row()))
+
+
+@api.at("GET /members/{member_id}", READ, say("Read a member"))
+def get_member(session: Session, act: Act, member_id: Id) -> Member:
+    """Also one that has left."""
+    return _member(members.get_member(session, act, member_id=member_id))
+
+
+@api.at("PUT /members/{member_id}", WRITE, say("Change a member"))
+def edit_member(session: Session, act: Act, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
+    """Replaces the whole entry. What was signed keeps its names."""
+    view = members.get_member(session, act, member_id=member_id)
+    if_match.require(_member(view))
+    return _member(members.edit_member(session, act, member_id=member_id, row=body.row(), shown=view.digest))
+
+
+@api.at(
+    "POST /registry/difference",
+    WRITE,
+    say("Compare a table with the registry"),
+    asks=True,
+    most_bytes=6 << 20,
+)
+def compare_registry(session: Session, act: Act, body: RegistryFile) -> Difference:
+    """Changes nothing. 422 names line and column of what is wrong in the file."""
+    plan = members.plan_import(session, act, data=body.file.read())
+    if plan.problems:
+        raise Invalid(plan.problems)
+    lines = [
+        ImportLine.of(one, names=one.row.names, member_id=one.member and one.member.id) for one in plan.lines
+    ]
+    return Difference.of(plan, lines=lines, absent=[one.id for one in plan.absent])
+
+
+@api.at("POST /registry/import", WRITE, say("Import members"), most_bytes=6 << 20)
+def import_registry(session: Session, act: Act, body: RegistryImport) -> Imported:
+    """All rows or none. 409 where the difference is no longer the one of `digest`."""
+    done = members.import_members(session, act, data=body.file.read(), shown=body.digest)
+    return Imported(members=[_member(one) for one in done])
+
+
+@api.at("GET /members/{member_id}/seats", READ, say("List a member’s seats"))
+def list_seats(session: Session, act: Act, member_id: Id, paging: Paging) -> Page[Seat]:
+    """Those that have not ended."""
+    members.get_member(session, act, member_id=member_id)
+    return paging.page(_seats(session, act, member_id))
+
+
+@api.at("GET /association/seats", READ, say("List the association’s seats"))
+def list_staff(session: Session, act: Act, paging: Paging) -> Page[Seat]:
+    """Those that have not ended."""
+    return paging.page(_seats(session, act, None))
+
+
+@api.at("GET /members/{member_id}/invitations", READ, say("List a member’s invitations"))
+def list_invitations(session: Session, act: Act, member_id: Id, paging: Paging) -> Page[Invitation]:
+    """Without those that were withdrawn."""
+    members.get_member(session, act, member_id=member_id)
+    found = members.list_invitations(session, act, member_id=member_id)
+    return paging.page(_invitation(one) for one in found if one.state != "revoked")
+
+
+@api.at("GET /invitations/{invitation_id}", READ, say("Read an invitation"))
+def get_invitation(session: Session, act: Act, invitation_id: Id) -> Invitation:
+    """404 once it is withdrawn."""
+    view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
+    if view.state == "revoked":
+        raise NotFound
+    return _invitation(view)
+
+
+@api.at("POST /invitations/{invitation_id}/resend", WRITE, say("Send an invitation again"))
+def resend_invitation(session: Session, act: Act, invitation_id: Id) -> Invitation:
+    """With a new link; the old one is worth nothing."""
+    get_invitation(session, act, invitation_id)
+    return _invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
+
+
+@api.at("DELETE /invitations/{invitation_id}", WRITE, say("Withdraw an invitation"))
+def revoke_invitation(session: Session, act: Act, invitation_id: Id) -> None:
+    """409 where it is answered."""
+    get_invitation(session, act, invitation_id)
+    members.revoke_invitation(session, act, invitation_id=invitation_id)

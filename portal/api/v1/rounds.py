@@ -1,0 +1,198 @@
+"""Votes: opening, watching, extending, ending. Nobody answers in one by the API."""
+
+from datetime import datetime
+from typing import Annotated, Any
+
+from pydantic import Field
+from sqlalchemy.orm import Session
+
+from portal.api.operations import Group
+from portal.api.scopes import Scope
+from portal.api.shapes import WHOLE, Given, Id, IfMatch, Instant, Page, Paging, Reason, Shown, Texts
+from portal.drafting import service as drafting
+from portal.kernel.act import Act, Permission, require
+from portal.kernel.errors import Stale
+from portal.kernel.sentence import say
+from portal.letters.house import House
+from portal.signoffs import counting, reminding
+from portal.signoffs import service as signoffs
+from portal.signoffs.readiness import SealFacts
+
+api = Group("rounds", say("Votes"))
+READ, WRITE = Scope.rounds_read, Scope.rounds_write
+
+
+class Opening(Given):
+    """The terms of a vote."""
+
+    rule: Annotated[
+        str,
+        Field(
+            max_length=20_000,
+            description="The quorum: a share, a number of approvals, or a rule as JSON text.",
+            examples=["2/3", "24"],
+        ),
+    ]
+    deadline: Instant
+    visibility: signoffs.Visibility = signoffs.Visibility.nothing
+    officers_needed: Annotated[int, Field(ge=1, le=20), WHOLE] = 1
+
+
+class Extending(Reason):
+    """A later deadline, and why."""
+
+    deadline: Instant
+
+
+class Round(Shown):
+    """One vote on one revision."""
+
+    id: str
+    campaign_id: str
+    letter_id: str
+    number: int
+    state: Annotated[str, Field(description="open, carried, lapsed or cancelled.")]
+    subject: Texts
+    revision_id: str
+    revision_digest: str
+    rule: dict[str, Any]
+    visibility: signoffs.Visibility
+    opened_at: datetime
+    deadline: datetime
+    closed_at: datetime | None
+    close_reason: str | None
+    countersigning: Annotated[str | None, Field(description="open, complete or refused, once it is carried.")]
+
+
+class Quorum(Shown):
+    """How a vote stands, in members; `held` are approvals whose reservation keeps them from counting."""
+
+    reached: bool
+    roll: int
+    approved: int
+    held: int
+    declined: int
+    abstained: int
+    unanswered: int
+    missing: Annotated[list[str], Field(description="In words.")]
+
+
+class SignoffState(Shown):
+    """Where one member of the roll stands. The evidence of its act is not given out."""
+
+    round_id: str
+    member_id: str
+    names: Texts
+    category: str
+    state: Annotated[
+        str, Field(description="unanswered, counts; after a correction of the text waits or stale.")
+    ]
+    decision: Annotated[
+        str | None, Field(description="approve, approve_with_reservation, abstain or decline.")
+    ]
+    naming: Annotated[str | None, Field(description="Where it may be named: public, addressee or unnamed.")]
+    reservation: Annotated[str | None, Field(description="open, answered or lifted.")]
+    answered_at: datetime | None
+
+
+class Reminded(Shown):
+    """How many members were reminded."""
+
+    sent: int
+
+
+def _round(view: signoffs.RoundView) -> Round:
+    return Round.of(view, countersigning=view.countersigning and view.countersigning.state)
+
+
+def _answer(one: signoffs.SignoffView | None) -> dict[str, object]:
+    return {
+        "decision": one and one.decision,
+        "naming": one and one.consents and one.consents.naming,
+        "reservation": one and one.reservation and one.reservation.state,
+        "answered_at": one and one.at,
+    }
+
+
+def _counted_at(session: Session, act: Act, round_id: str) -> datetime:
+    require(act, Permission.board_read)
+    return signoffs.get_round(session, act, round_id=round_id).counted_at(act.at)
+
+
+@api.at("GET /campaigns/{campaign_id}/rounds", READ, say("List the votes"))
+def list_rounds(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Round]:
+    """Of all the campaign's letters, the oldest first."""
+    return paging.page(map(_round, signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)))
+
+
+@api.at(
+    "POST /revisions/{revision_id}/rounds", WRITE, say("Put a revision to the vote"), creates="/rounds/{id}"
+)
+def open_round(session: Session, act: Act, revision_id: Id, body: Opening, house: House) -> Round:
+    """The members that have joined are its roll. 409 says what stops it, as a newer revision does."""
+    letter_id = drafting.revision(session, act, revision_id=revision_id).letter_id
+    seal = SealFacts(house.sealer.not_after, house.sealer.problem(act.at))
+    view = signoffs.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
+    if view.revision_id != revision_id:  # asked under the letter's lock; the refusal takes the round back
+        raise Stale(say("There is a newer revision. Only the latest is put to the vote."))
+    return _round(view)
+
+
+@api.at("GET /rounds/{round_id}", READ, say("Read a vote"))
+def get_round(session: Session, act: Act, round_id: Id) -> Round:
+    """Its terms and state; its ETag does not move when a member answers."""
+    return _round(signoffs.get_round(session, act, round_id=round_id))
+
+
+@api.at("PATCH /rounds/{round_id}", WRITE, say("Extend a vote"))
+def extend_round(session: Session, act: Act, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
+    """Everybody on the roll is told."""
+    present = get_round(session, act, round_id)
+    if_match.require(present)
+    return _round(
+        signoffs.extend_round(session, act, round_id=round_id, shown=present.deadline, **body.model_dump())
+    )
+
+
+@api.at("GET /rounds/{round_id}/quorum", READ, say("Count a vote"))
+def get_quorum(session: Session, act: Act, round_id: Id) -> Quorum:
+    """As it stands now; one that lapsed or was cancelled, as it stood then."""
+    verdict = signoffs.verdict(session, round_id, _counted_at(session, act, round_id))
+    missing = [one.render(act.language) for one in verdict.missing]
+    return Quorum.of(verdict.tally, reached=verdict.reached, missing=missing)
+
+
+@api.at("GET /rounds/{round_id}/signoffs", READ, say("List who has answered, and how"))
+def list_signoffs(session: Session, act: Act, round_id: Id, paging: Paging) -> Page[SignoffState]:
+    """A line for each member of the roll. Who withdrew before the letter had its number has not answered."""
+    at = _counted_at(session, act, round_id)
+    given = counting.answers(session, round_id)
+    states = counting.bearings(session, round_id, given, at)
+    lines = (
+        SignoffState.of(
+            one,
+            round_id=round_id,
+            state=states.get(one.member_id, "unanswered"),
+            **_answer(given.get(one.member_id)),
+        )
+        for one in signoffs.roll(session, round_id)
+    )
+    return paging.page(lines, lambda one: one.member_id)
+
+
+@api.at("POST /rounds/{round_id}/remind", WRITE, say("Remind who has not answered"))
+def remind_round(session: Session, act: Act, round_id: Id) -> Reminded:
+    """Nobody twice within a day, nor more often than the association allows."""
+    return Reminded.of(reminding.remind(session, act, round_id=round_id))
+
+
+@api.at("POST /rounds/{round_id}/close", WRITE, say("Declare a vote carried"))
+def close_round(session: Session, act: Act, round_id: Id) -> Round:
+    """409 with what is missing, unless the quorum is reached."""
+    return _round(signoffs.close_round(session, act, round_id=round_id))
+
+
+@api.at("POST /rounds/{round_id}/cancel", WRITE, say("Cancel a vote"))
+def cancel_round(session: Session, act: Act, round_id: Id, body: Reason) -> Round:
+    """Everybody on the roll is told."""
+    return _round(signoffs.cancel_round(session, act, round_id=round_id, reason=body.reason))

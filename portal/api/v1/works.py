@@ -1,0 +1,120 @@
+"""What members have submitted. Their drafts are their own, here as on the pages."""
+
+from datetime import datetime
+from typing import Annotated, Any
+
+from pydantic import Field
+from sqlalchemy.orm import Session
+
+from portal.api.operations import Group
+from portal.api.scopes import Scope
+from portal.api.shapes import Counting, Id, Page, Paging, Reason, Shown
+from portal.campaigns import service as campaigns
+from portal.kernel.act import Act, Permission, require
+from portal.kernel.digest import digest_of
+from portal.kernel.sentence import say
+from portal.works import service as works
+
+api = Group("works", say("Works lists"))
+READ, WRITE = Scope.works_read, Scope.works_write
+
+
+class Submission(Shown):
+    """A member's works list as it was submitted; `count` works."""
+
+    id: str
+    campaign_id: str
+    member_id: str
+    number: int
+    state: Annotated[str, Field(description="submitted, accepted or returned.")]
+    count: int
+    digest: str
+    submitted_at: datetime
+
+
+class Identifier(Shown):
+    """A number of a work; `checked`: its check character agrees."""
+
+    scheme: str
+    value: str
+    checked: bool
+
+
+class Work(Shown):
+    """One work of a submission."""
+
+    number: int
+    code: str
+    title: str
+    title_ja: str
+    title_en: str
+    romanised: str
+    reading: str
+    kind: works.Kind
+    published: str
+    identifiers: list[Identifier]
+    co_owners: list[str]
+    territories: list[str]
+    url: str
+    consent: Annotated[str, Field(description="Where it may be listed: public, addressee or withheld.")]
+    details: Annotated[
+        dict[str, Any], Field(description="What few works have: other titles, rights, shares.")
+    ]
+
+
+class Claim(Shown):
+    """A work that several members list; `titles` as each of `member_ids` has it."""
+
+    id: str
+    campaign_id: str
+    member_ids: list[str]
+    titles: list[str]
+    settled: bool
+    reason: str | None
+
+
+def _claim(one: works.Claim, campaign_id: str) -> Claim:
+    titles, key = [row.title for row in one.rows.values()], digest_of([campaign_id, one.key])[-32:]
+    return Claim.of(one, id=key, campaign_id=campaign_id, member_ids=list(one.rows), titles=titles)
+
+
+def _work(one: works.NumberedRow) -> Work:
+    owners, details = [str(owner) for owner in one.row.co_owners], one.row.as_json().get("details", {})
+    return Work.of(one.row, number=one.number, co_owners=owners, details=details)
+
+
+@api.at("GET /campaigns/{campaign_id}/submissions", READ, say("List the submitted works lists"))
+def list_submissions(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Submission]:
+    """The latest of each member."""
+    require(act, Permission.board_read)
+    found = works.submissions(session, campaigns.get(session, act, campaign_id).id)
+    return paging.page(map(Submission.of, found.values()))
+
+
+@api.at("GET /submissions/{submission_id}/works", READ, say("List the works of a list"))
+def list_works(session: Session, act: Act, submission_id: Id, paging: Counting) -> Page[Work]:
+    """By number."""
+    found = works.submitted_from(
+        session, act, submission_id=submission_id, first=paging.first, limit=paging.limit + 1
+    )
+    return paging.cut([_work(one) for one in found], lambda one: str(one.number))
+
+
+@api.at("POST /submissions/{submission_id}/accept", WRITE, say("Accept a works list"))
+def accept_submission(session: Session, act: Act, submission_id: Id) -> Submission:
+    """409 where the member has submitted another since."""
+    return Submission.of(works.accept(session, act, **works.place_of(session, act, submission_id)))
+
+
+@api.at("POST /submissions/{submission_id}/return", WRITE, say("Return a works list"))
+def return_submission(session: Session, act: Act, submission_id: Id, body: Reason) -> Submission:
+    """The member gets a mail, and can change the list again."""
+    place = works.place_of(session, act, submission_id)
+    return Submission.of(works.return_(session, act, reason=body.reason, **place))
+
+
+@api.at("GET /campaigns/{campaign_id}/claims", READ, say("List the works that several members list"))
+def list_claims(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Claim]:
+    """One that is not settled stays out of the letter."""
+    found = works.claims(session, act, campaign_id=campaigns.get(session, act, campaign_id).id)
+    return paging.page(_claim(one, campaign_id) for one in found)

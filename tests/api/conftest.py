@@ -1,0 +1,52 @@
+"""One portal for all tests of the API; each finds it as it was made."""
+
+import shutil
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+from portal import db
+from portal.notifications import mailer
+from tests.api import ground
+from tests.signed_in import vouch
+from tests.whole.proof import ProofingClient
+
+
+@pytest.fixture(scope="session")
+def made_once(tmp_path_factory):
+    folder, before = tmp_path_factory.mktemp("api"), mailer._mailer
+    app = ground.filled(folder)
+    app.testing, app.test_client_class = True, ProofingClient
+    vouch(app)
+    shutil.copytree(folder / "keys", folder / "keys-then")  # the log's key remembers what it has signed
+    found = app, folder, db.current(), mailer.current()
+    mailer.configure(before)
+    db.use(None)
+    yield found
+    found[2].dispose()
+
+
+@pytest.fixture
+def portal(made_once):
+    app, folder, database, its_mailer = made_once
+    db.use(database)
+    mailer.configure(its_mailer)
+    with closing(sqlite3.connect(folder / "rensho.db")) as file, closing(sqlite3.connect(":memory:")) as copy:
+        file.backup(copy)
+        yield app
+        copy.backup(file)
+    shutil.copytree(folder / "keys-then", folder / "keys", dirs_exist_ok=True)
+    db.use(None)
+
+
+@pytest.fixture
+def api(portal):
+    """A program of a case manager, with every scope."""
+    return ground.program(portal)
+
+
+@pytest.fixture
+def empty(made_once, database):
+    """The application on an empty database of each kind."""
+    return made_once[0]
