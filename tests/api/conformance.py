@@ -1,0 +1,131 @@
+"""``python -m tests.api.conformance [CASES [URL of an empty database]]``: Schemathesis with all its checks.
+
+It runs with one seed after the other until so many cases (20,000) were tried, and prints what each
+operation answered: a run that is refused everywhere would find nothing.
+"""
+
+import json
+import logging
+import re
+import subprocess
+import sys
+import tempfile
+from collections import Counter, defaultdict
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import timedelta
+from itertools import count
+from pathlib import Path
+
+from flask import Flask
+from werkzeug.exceptions import HTTPException
+
+from portal.api.operations import KEY
+from portal.api.v1 import OPERATIONS
+from portal.kernel.act import new_id
+from tests.api import ground
+
+SETTINGS = """
+[checks]
+# No schema says a check digit (422) or a version (412). What fits the schema must never be called malformed (400),
+positive_data_acceptance.expected-statuses = ["2xx", 404, 409, 412, 422]
+# and what does not fit must never get as far as a use case (409, 422).
+negative_data_rejection.expected-statuses = [400, 401, 404, 405, 415, 428]
+missing_required_header.expected-statuses = [401, 428]
+"""
+
+
+@dataclass
+class Counts:
+    """Cases as Schemathesis counts them, and the statuses that the portal gave, by operation."""
+
+    cases: int = 0
+    statuses: defaultdict[str, Counter[int]] = field(default_factory=lambda: defaultdict(Counter))
+
+    @property
+    def succeeded(self) -> set[str]:
+        return {name for name in OPERATIONS if any(status < 300 for status in self.statuses[name])}
+
+    def __str__(self) -> str:
+        lines = [f"{name:20} {dict(sorted(self.statuses[name].items()))}" for name in OPERATIONS]
+        whole = sum(self.statuses.values(), Counter())
+        lines.append(f"{self.cases} cases, {whole.total()} requests: {dict(sorted(whole.items()))}")
+        return "\n".join(
+            [*lines, f"{len(self.succeeded)} of {len(OPERATIONS)} operations succeeded at least once"]
+        )
+
+
+def _counting(app: Flask, counts: Counts):
+    numbers = count()
+
+    def application(environ, start):
+        number, name = next(numbers), ""
+        environ["REMOTE_ADDR"] = (
+            f"127.1.{number // 250 % 250}.{1 + number % 250}"  # no limit of attempts is met
+        )
+        if number % 10 and re.fullmatch(KEY, environ.get("HTTP_IDEMPOTENCY_KEY", "")):
+            environ["HTTP_IDEMPOTENCY_KEY"] = new_id()  # it draws the same few keys, and would get no further
+        with suppress(HTTPException):
+            name = app.url_map.bind_to_environ(environ).match()[0].removeprefix("v1.")
+
+        def note(status, *more):
+            counts.statuses["" if environ["REQUEST_METHOD"] == "OPTIONS" else name][int(status[:3])] += 1
+            return start(status, *more)
+
+        return app(environ, note)
+
+    return application
+
+
+def _settings() -> str:
+    """With values that mean something, mixed among those that are drawn."""
+    past, soon = ground.now().at, ground.now().at + timedelta(days=5)
+    known = {f"path.{part}": some for part, some in ground.things().items()}
+    known |= {f"body.{name}": [past.isoformat()] for name in ("at", "captured_at", "received_at")}
+    known |= {"header.If-Match": ["*"], "body.deadline": [soon.isoformat()], "body.brief": [ground.brief()]}
+    known |= {"body.file.content": ["bmFtZSxjYXRlZ29yeQpLdW1vIFRveXMsZmlsbQo="], "body.rule": ["1", "2/3"]}
+    lines = [
+        f"[dictionaries.d{n}]\nvalues = {json.dumps(some, ensure_ascii=False)}"
+        for n, some in enumerate(known.values())
+    ]
+    bound = [f'"{name}" = {{ dictionary = "d{n}", probability = 0.8 }}' for n, name in enumerate(known)]
+    return "\n".join([SETTINGS, *lines, "[parameters]", *bound])
+
+
+def run(app: Flask, folder: Path, counts: Counts, *options: str) -> subprocess.CompletedProcess[str]:
+    """One run against *app* on loopback; *counts* grow."""
+    (folder / "schemathesis.toml").write_text(_settings(), "utf-8")
+    with ground.served(_counting(app, counts)) as url:
+        done = subprocess.run(
+            [
+                Path(sys.executable).with_name("schemathesis"), "run", f"{url}/api/v1/openapi.json", "--checks=all",
+                f"--header=Authorization: Bearer {ground.token().secret}", "--no-color", "--no-shrink",
+                "--generation-database=none", "--suppress-health-check=all", *options,
+            ],
+            cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=3_000, check=False,
+        )  # fmt: skip
+    counts.cases += sum(map(int, re.findall(r"(\d+) generated", done.stdout)))
+    return done
+
+
+def main(cases: str = "20000", url: str = "") -> int:
+    counts, failed, seeds = Counts(), 0, count(1)
+    logging.getLogger("portal.security").setLevel(logging.ERROR)
+    with tempfile.TemporaryDirectory() as folder:
+        app = ground.filled(Path(folder), url)
+        while counts.cases < int(cases) and not failed:
+            done = run(
+                app,
+                Path(folder),
+                counts,
+                f"--seed={next(seeds)}",
+                f"--max-examples={max(1, (int(cases) - counts.cases) // 150)}",
+            )
+            print(done.stdout, flush=True)
+            failed = done.returncode
+    print(counts, "FAILED: see above" if failed else "0 failures", sep="\n")
+    return failed
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

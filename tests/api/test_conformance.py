@@ -1,0 +1,20 @@
+"""The API does what its description says, as Schemathesis sees it; with RENSHO_SOAK=yes in 20,000 cases."""
+
+import os
+
+import pytest
+
+from tests.api import conformance
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(3_600)]
+
+
+def test_no_check_fails(portal, tmp_path):
+    if os.environ.get("RENSHO_SOAK"):
+        assert conformance.main() == 0
+        return
+    counts = conformance.Counts()
+    done = conformance.run(portal, tmp_path, counts, "--seed=1", "--phases=fuzzing", "--max-examples=5")
+    assert done.returncode == 0, done.stdout
+    assert counts.cases > 250, counts
+    assert len(counts.succeeded) > 25, counts

@@ -1,0 +1,162 @@
+"""A client that openapi-python-client makes of our description runs the example campaign.
+
+What needs a person (joining, submitting, signing off, countersigning, issuing) is done beside it.
+"""
+
+import base64
+import importlib
+import subprocess
+import sys
+from datetime import timedelta
+from hashlib import sha256
+from itertools import islice
+from pathlib import Path
+from typing import get_type_hints
+
+import pytest
+from authlib.integrations.requests_client import OAuth2Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.kernel.act import Role
+from portal.rehearsal import play
+from portal.signoffs import service as signoffs
+from tests.api import ground
+from tests.whole import afterwards
+
+
+@pytest.fixture
+def call(portal, tmp_path, monkeypatch):
+    """Calls ``tag.operation`` of the generated package, as an OAuth client; gives its typed answer."""
+    (tmp_path / "openapi.json").write_bytes(portal.test_client().get("/api/v1/openapi.json").data)
+    (tmp_path / "settings.json").write_text('{"post_hooks": []}')
+    generator = Path(sys.executable).with_name("openapi-python-client")
+    options = ["--path=openapi.json", "--config=settings.json", "--meta=none", "--fail-on-warning"]
+    subprocess.run([generator, "generate", *options], cwd=tmp_path, check=True)
+    monkeypatch.syspath_prepend(tmp_path)
+    made = ground.token(client=True)
+    with ground.served(portal) as url, OAuth2Session(made.id, made.secret) as oauth:
+        token = oauth.fetch_token(f"{url}/api/oauth/token")["access_token"]
+        with importlib.import_module("rensho_client").AuthenticatedClient(
+            f"{url}/api/v1", token=token
+        ) as client:
+
+            def call(name, *parts, **given):
+                function = importlib.import_module(f"rensho_client.api.{name}").sync_detailed
+                if "body" in given:
+                    given["body"] = get_type_hints(function)["body"].from_dict(given["body"])
+                answer = function(*parts, client=client, **given)
+                assert answer.status_code < 300, answer.content
+                call.etag = answer.headers.get("ETag")
+                return answer.parsed
+
+            yield call
+
+
+def file(name: str, text: str) -> dict[str, str]:
+    return {"name": name, "content": base64.b64encode(text.encode()).decode()}
+
+
+def in_days(days: int) -> str:
+    return (ground.now().at + timedelta(days=days)).isoformat()
+
+
+def test_from_the_registry_to_the_response(portal, call):
+    table = {"file": file("members.csv", "code,name,category\nkumo-new,Kumo Lanterns,games\n")}
+    difference = call("members.compare_registry", body=table)
+    (new,) = call("members.import_registry", body=table | {"digest": difference.digest}).members
+    campaign = call(
+        "campaigns.create_campaign",
+        body={"title": {"en": "Again"}, "addressee": {"names": {"en": "Prompt Pictures"}}},
+    )
+    people = list(islice(afterwards._signatories(), 3))
+    assert (
+        call(
+            "campaigns.ask_members",
+            campaign.id,
+            body={"member_ids": [new.id, *(one.member_id for one in people)]},
+        ).asked
+        == 4
+    )
+    for number in range(4):
+        seen = {
+            "title": {"en": f"Clip {number}"},
+            "captured_at": in_days(-1),
+            "file": file("clip.txt", "clip"),
+        }
+        exhibit = call("campaigns.add_exhibit", campaign.id, body=seen)
+    assert call("campaigns.download_exhibit", exhibit.id).payload.read() == b"clip"
+
+    for one, title in zip(people, ("Harbour", "Lantern", "Snowfield"), strict=True):
+        db.run(campaigns.answer, one, campaign_id=campaign.id, member_id=one.member_id, join=True)
+        play.give_works(one, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
+    for submission in call("works.list_submissions", campaign.id).items:
+        assert call("works.accept_submission", submission.id).state == "accepted"
+    assert [one.title for one in call("works.list_works", submission.id).items] == ["Snowfield"]
+
+    draft = call("letters.create_draft", campaign.id, body={"brief": ground.brief()})
+    text = call("letters.get_text", draft.id).texts["en"].replace("Since then the", "Since then, the")
+    copy = call("letters.edit_text", draft.id, body={"texts": {"en": text}}, if_match=call.etag)
+    revision = call(
+        "letters.publish_revision", draft.id, body={"versions": copy.versions.to_dict(), "note": "First."}
+    )
+    assert "Since then, the" in str(revision.document.to_dict())
+    vote = call("rounds.open_round", revision.id, body={"rule": "2/3", "deadline": in_days(3)})
+    later = call(
+        "rounds.extend_round",
+        vote.id,
+        body={"deadline": in_days(4), "reason": "Holidays."},
+        if_match=call.etag,
+    )
+    assert later.deadline > vote.deadline
+    assert not call("rounds.get_quorum", vote.id).reached
+
+    for one in islice(afterwards._signatories(), 2):
+        play.approve(one, vote.id)
+    assert [one.decision for one in call("rounds.list_signoffs", vote.id).items] == [
+        "approve",
+        "approve",
+        None,
+    ]
+    assert call("rounds.remind_round", vote.id).sent == 1
+    assert call("rounds.close_round", vote.id).state == "carried"
+    officer = afterwards._staff(Role.officer)
+    frame = db.read(signoffs.get_round, officer, round_id=vote.id).frame_digest
+    db.run(
+        signoffs.countersign, officer, round_id=vote.id, revision_digest=revision.digest, frame_digest=frame
+    )
+    play.issue(
+        ground.colleague(), draft.id, portal.extensions["rensho-house"], portal.extensions["rensho-worker"]()
+    )
+
+    (issue,) = call("letters.list_issues", campaign.id).items
+    pdf = call("letters.download_edition", issue.id, "addressee").payload.read()
+    assert call("public.verify", body={"sha256": sha256(pdf).hexdigest()}).reference == issue.reference
+    for channel, end, said in (
+        ("courier", "confirm", {"proof": file("受領書.txt", "ok")}),
+        ("email", "fail", {"note": "Back."}),
+    ):
+        delivery = call(
+            "deliveries.prepare_delivery", issue.id, body={"channel": channel, "to_text": "1 Model Way"}
+        )
+        call(
+            "deliveries.dispatch_delivery",
+            delivery.id,
+            body={"at": in_days(0), "slip": file("slip.txt", "out")},
+        )
+        call(f"deliveries.{end}_delivery", delivery.id, body={"at": in_days(0), **said})
+    assert [one.state for one in call("deliveries.list_deliveries", campaign.id).items] == [
+        "confirmed",
+        "failed",
+    ]
+    assessed = [
+        {"demand": one.number, "assessment": "partly"}
+        for one in call("deliveries.list_demands", campaign.id).items
+    ]
+    answer = {"received_at": in_days(0), "from_text": "Counsel", "summary": "In part.", "assessed": assessed}
+    call("deliveries.record_response", issue.id, body=answer)
+    assert {one.assessment for one in call("deliveries.list_demands", campaign.id).items} == {"partly"}
+    call("letters.publish_issue", issue.id)
+    assert call("public.get_letter", issue.reference).record["signatories"]["total"] == 2
+    since = call("log.list_log", cursor=str(call("log.get_checkpoint").size - 1)).items
+    assert ("letters:letter:published", issue.id) in [(one.kind, one.subject) for one in since]
