@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import cache
+from functools import cache, partial
 from hashlib import sha256
 from itertools import cycle
 from pathlib import Path
@@ -162,7 +162,7 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
     Four keys and sixteen seals serve all portals of a run in turn: to make one takes longer than most tests.
     """
-    opened: dict[tuple[Path, bytes, str], Sealer] = {}
+    opened: dict[tuple[bytes, str], Sealer] = {}
     make = rsa.generate_private_key
     keys = cycle(cache(lambda n: make(65537, 3072)) for n in range(4))
 
@@ -170,10 +170,10 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         return next(keys)(0) if size == 3072 else make(exponent, size)
 
     def load(p12: Path, passphrase: str) -> Sealer:
-        key = p12, p12.read_bytes(), passphrase
+        key = p12.read_bytes(), passphrase
         if key not in opened:
             opened[key] = seal.load_sealer(p12, passphrase)
-        return opened[key]
+        return replace(opened[key], look=partial(seal._require, p12))  # the first one's folder may be gone
 
     def self_made(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
         if not (folder / "seal.p12").exists():
