@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 from portal.correspondence import clock, texts
 from portal.kernel.act import Act
 from portal.kernel.dates import Style, write_instant
+from portal.kernel.errors import Conflict
 from portal.kernel.sentence import say, text_in
 from portal.letters import bundle
 from portal.letters import service as letters
@@ -29,7 +30,7 @@ def case_of(page: PublicLetterPage) -> texts.Case:
 
 def preview(page: PublicLetterPage, language: str) -> str:
     """What the preview of a link to the letter says."""
-    ended = [] if page.issue.stands else [say("This letter no longer stands.")]
+    ended = [] if page.sequel.stands else [say("This letter no longer stands.")]
     said = [*ended, case_of(page).lead, *page.sequel.sentences()[-1:]]
     return " ".join(one.render(language) for one in said)
 
@@ -41,6 +42,8 @@ def kit(session: Session, _act: Act, *, page: PublicLetterPage, house: House) ->
     and of each published supplement. Raises `Conflict` for a letter that no longer stands.
     """
     letters.require_standing(page.issue)
+    if (first := page.sequel.first) and not first.stands:
+        raise Conflict(say("%(reference)s no longer stands.", reference=first.reference))
     statement = texts.press_statement(case_of(page))
     paths: dict[str, Callable[[], bytes]] = {}
     for language in texts.LANGUAGES:

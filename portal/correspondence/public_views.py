@@ -52,7 +52,7 @@ def letter_pdf(reference: str) -> ResponseReturnValue:
 def press_statement(reference: str) -> ResponseReturnValue:
     """The press statement, as the letter stands now; of one that no longer stands, its page says that."""
     page = _published(reference)
-    if not page.issue.stands:
+    if not page.sequel.stands:
         return redirect(url_for(".letter", reference=reference), 303)
     document = texts.press_statement(press.case_of(page))
     return render_template("correspondence/press.html", reference=reference, document=document)
@@ -81,7 +81,8 @@ def publication(issue_id: str) -> ResponseReturnValue:
     if isinstance(made, Undone):
         return render_template(
             "correspondence/publication.html", issue=page.issue, until=page.embargo, form=form,
-            document=texts.press_statement(press.case_of(page)), problems=made.problems,
+            document=texts.press_statement(press.case_of(page)), stands=page.sequel.stands,
+            problems=made.problems,
         ), made.status  # fmt: skip
     return done(say("The embargo is set."), ".publication", issue_id=issue_id)
 

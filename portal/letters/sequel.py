@@ -82,6 +82,7 @@ class Sequel:
     """How a letter stands that ``signed`` members approved, of whom ``gone`` have withdrawn since.
 
     ``first`` is the letter that it supplements, ``supplements`` those by which members joined it.
+    A supplement ``stands`` only while its letter does.
     """
 
     signed: int = 0

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from itertools import takewhile
 from typing import Any
 
 import sqlalchemy as sa
@@ -171,10 +172,24 @@ def embargo_of(session: Session, issue_id: str) -> datetime | None:
 
 
 def require_first_published(session: Session, row: Issue) -> None:
-    """A supplement has its letter's text, so it would publish that too (for this room). Raises `Conflict`."""
-    first = view_of(session, row).supplements
-    if first and since.numbered(session, first).published_at is None:
-        raise Conflict(say("Publish %(reference)s first: this supplement has its text.", reference=first))
+    """Raises `Conflict` where a supplement would give away what is not published (for this room).
+
+    It has the text of its letter, and counts the members of the supplements before it.
+    """
+    reference = view_of(session, row).supplements
+    if reference is None:
+        return
+    first = since.numbered(session, reference)
+    if first.published_at is None:
+        raise Conflict(say("Publish %(reference)s first: this supplement has its text.", reference=reference))
+    for one in takewhile(lambda one: one.id != row.id, since.supplements(session, first)):
+        if one.state is IssueState.sealed:
+            raise Conflict(
+                say(
+                    "Publish %(reference)s first: this supplement counts its members.",
+                    reference=one.reference,
+                )
+            )
 
 
 def require_standing(view: IssueView) -> None:
@@ -206,13 +221,14 @@ def successors(session: Session, act: Act, *, issue_id: str) -> tuple[str, ...]:
     old = session.get(Issue, issue_id)
     if old is None:
         raise NotFound
-    later = sa.select(Issue.reference).where(
+    later = sa.select(Issue).where(
         Issue.campaign_id == old.campaign_id,
         Issue.reserved_at > old.reserved_at,
         Issue.state.in_(STANDING),
-        Issue.id.not_in([one.id for one in since.supplements(session, old)]),
     )
-    return tuple(session.scalars(later.order_by(Issue.reserved_at)))
+    rows = session.scalars(later.order_by(Issue.reserved_at)).all()
+    # A supplement speaks only for those who joined by it.
+    return tuple(one.reference for one in rows if not view_of(session, one).supplements)
 
 
 def _step(

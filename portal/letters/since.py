@@ -32,7 +32,7 @@ def sequel_of(session: Session, row: Issue, edition: str) -> Sequel:
         ),
         supplements=tuple(_related(session, one, edition) for one in supplements(session, row)),
         first=Related(first.reference, first.state in STANDING) if first else None,
-        stands=row.state in STANDING,
+        stands=row.state in STANDING and (first is None or first.state in STANDING),
     )
 
 

@@ -140,3 +140,20 @@ def test_a_name_is_taken_off_in_the_open(served):
         assert "Company 0" not in page
     told = app.test_client().get(f"/api/v1/letters/{issued.letter.reference}")
     assert (told.json["since"]["entries"][0]["kind"], "Company 0" in told.text) == ("unnaming", False)
+
+
+def test_supplements_are_published_in_turn_replace_nothing_and_end_with_their_letter(served):
+    app, issued = served
+    issued.does(letters.publish)
+    second = issued.joined_by(3)
+    issued.stage.staff = issued.stage.at(issued.stage.staff, AT.replace(minute=1))
+    third = issued.joined_by(5)
+    assert issued.does(letters.successors, issue_id=second.id) == ()
+    with pytest.raises(Conflict, match="counts its members"):
+        issued.does(letters.publish, issue_id=third.id)
+    for one in (second, third):
+        issued.does(letters.publish, issue_id=one.id)
+    issued.does(letters.withdraw, reason="Settled.")
+    assert checking.look_up(issued.stage.staff, third.reference).sequel.as_json()["members_now"] == 0
+    for end, status in (("", 200), ("/press", 303), ("/press-kit.zip", 409)):
+        assert app.test_client().get(f"/letters/{third.reference}{end}").status_code == status
