@@ -8,6 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.app import load_models
 from portal.audit import recheck
 from portal.desk import erasing, forgetting, keeping, own_data, traces
 from portal.errands.values import KEPT as FILES_KEPT
@@ -55,6 +56,7 @@ _ERASED_BY_THEIR_ROOMS = """
 
 
 def test_every_column_that_may_name_somebody_is_dealt_with():
+    load_models()
     held = re.compile(
         r"(^|_)(names?|email|recipient|address|agent|contact|title|people|to_text|from_text)(_|$)"
     )
