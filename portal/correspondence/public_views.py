@@ -13,6 +13,7 @@ from portal.kernel.sentence import say
 from portal.letters import embargo
 from portal.letters import service as letters
 from portal.letters.blueprint import house
+from portal.letters.checking import count_check
 from portal.web.requests import current_act, language, public, route
 from portal.web.responses import done
 
@@ -61,7 +62,9 @@ def press_statement(reference: str) -> ResponseReturnValue:
 @public(bp, "/letters/<reference>/press-kit.zip")
 def press_kit(reference: str) -> ResponseReturnValue:
     """Statement, names and sealed letter in one file."""
-    return _kit(_published(reference))
+    page = _published(reference)
+    count_check(current_act(), "press-kit")
+    return _kit(page)
 
 
 @route(bp, "/issues/<issue_id>/press-kit.zip", Permission.letter_publish)

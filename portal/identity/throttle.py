@@ -77,6 +77,8 @@ LIMITS: Final[Mapping[str, tuple[Count, ...]]] = {
     "oidc": (Count("oidc", ("site",), 30, longest=_MINUTE),),
     # POST /verify and /api/v1/verify: each may take seconds of work.
     "verify": (Count("verify", ("corner",), 60),),
+    # GET /letters/…/press-kit.zip: it is packed for each who asks, so that it is never out of date.
+    "press-kit": (Count("press-kit", ("corner",), 120, longest=_MINUTE),),
     # GET /verify with a reference that is not published: they are counted up, so they can be tried in turn.
     "reference": (Count("reference", ("corner",), 120, longest=_MINUTE),),
     # /api/v1 with a token that is none; see "link".

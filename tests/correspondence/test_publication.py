@@ -2,12 +2,14 @@
 
 import io
 import zipfile
+from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
 
 import pytest
 from lxml import html
 
+from portal.identity.throttle import LIMITS
 from portal.kernel.act import system_act
 from portal.kernel.errors import Conflict, Invalid
 from portal.letters import embargo
@@ -64,6 +66,11 @@ def test_the_kit_has_the_names_of_the_public_edition_and_no_other(served):
     issued.joined_by(3, 4)  # not published
     reference, public = issued.letter.reference, issued.letter.editions[1]
     kit = unpacked(app.test_client().get(f"/letters/{reference}/press-kit.zip"))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setitem(LIMITS, "press-kit", (replace(LIMITS["press-kit"][0], free=1),))
+        assert 429 in (
+            app.test_client().get(f"/letters/{reference}/press-kit.zip").status_code for _ in range(6)
+        )
     assert kit.pop(f"{reference}.public.pdf") == issued.house.files.get(public.file_digest)
     for language, count in (("en", "on behalf of 3 members"), ("ja", "会員3社を代表して")):
         names = [one["names"][language] for one in public.projection["signatories"]["named"]]
