@@ -259,19 +259,22 @@ def _safety(settings: Settings, headers: Any, _path: str, _url: str) -> None:
 def make_worker(house: House) -> Worker:
     """The worker that does everything, one after the other."""
     handlers, schedule = _prompt_work(house)
-    return Worker({**handlers, **_long_work(house)}, [*schedule, *_unhurried(house)], endless=_ENDLESS)
+    handlers |= _long_work(house) | _webhook_work(house)
+    return Worker(handlers, [*schedule, *_unhurried(house)], endless=_ENDLESS)
 
 
-def make_workers(house: House) -> tuple[Worker, Worker]:
-    """Two workers, each for a thread of its own, that do everything between them.
+def make_workers(house: House) -> tuple[Worker, Worker, Worker]:
+    """Three workers, each for a thread of its own, that do everything between them.
 
-    One is for what somebody waits for and is soon done; the other for what takes long, so that a large
-    file that is read holds up no message, no sealing and no checkpoint.
+    One is for what somebody waits for and is soon done; one for what takes long, so that a large
+    file that is read holds up no message, no sealing and no checkpoint; one for webhooks, whose
+    receivers may keep it waiting.
     """
     handlers, schedule = _prompt_work(house)
     return (
         Worker(handlers, schedule, endless=_ENDLESS),
         Worker(_long_work(house), _unhurried(house), endless=_ENDLESS),
+        Worker(_webhook_work(house)),
     )
 
 
@@ -311,7 +314,6 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
     second = timedelta(seconds=1)
     handlers: dict[str, Handler] = {
         "letters.seal": seal,
-        calling.JOB: calling.deliverer(house.settings.secrets),
         errands.TELL: errands.teller(),
         identity.RESET_JOB: identity.mail_link,
     }
@@ -324,6 +326,12 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
             "signoffs.close", 30 * second, close_rounds, lambda act: bool(db.read(rounds.due_rounds, act))
         ),
     ]
+
+
+def _webhook_work(house: House) -> dict[str, Handler]:
+    from portal.api import calling
+
+    return {calling.JOB: calling.deliverer(house.settings.secrets)}
 
 
 def _long_work(house: House) -> dict[str, Handler]:

@@ -198,7 +198,8 @@ def _note_attempt(
     tried, again_at = payload.get("tried", 0), None
     if status == 410:  # Gone: the receiver wants no more, and the specification says to stop
         row = db.lock(session, WebhookEndpoint, payload["endpoint"])
-        row.disabled_at = row.disabled_at or act.at
+        if row.disabled_at is None:
+            webhooks.disable(session, act, endpoint_id=row.id)
     elif not _is_taken(status) and tried < len(RETRIES):
         again_at = act.at + RETRIES[tried]
         _queue(session, {**payload, "tried": tried + 1}, again_at)

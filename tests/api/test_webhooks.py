@@ -193,6 +193,7 @@ def test_gone_means_no_more(sqlite_database, receiver) -> None:
     deliver = calling.deliverer(KEY, loopback=True)
     deliver(SYSTEM, payload)
     deliver(SYSTEM, payload)  # done: nothing to call any more
+    assert db.read(log.entries, SYSTEM)[0].kind == "api:webhook:disabled"
     db.run(write, SYSTEM)
     assert db.run(calling.queue_calls, SYSTEM) == 0
     assert len(receiver.calls) == 1

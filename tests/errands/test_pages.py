@@ -248,12 +248,12 @@ def test_the_frame_asks_once(app, stage):
     assert "ix_errand_person_id_seen_at" in str(plan)
 
 
-def test_two_workers_do_everything_between_them(app):
+def test_three_workers_do_everything_between_them(app):
     house = app.extensions["rensho-house"]
-    prompt, long = make_workers(house)
+    prompt, long, calls = make_workers(house)
     everything = make_worker(house)
-    assert set(prompt._handlers) | set(long._handlers) == set(everything._handlers)
-    assert not set(prompt._handlers) & set(long._handlers)
+    assert sorted([*prompt._handlers, *long._handlers, *calls._handlers]) == sorted(everything._handlers)
+    assert list(calls._handlers) == ["api.webhook"]  # a silent receiver holds up nothing else
     assert errands.DO in long._handlers
     assert "letters.seal" in prompt._handlers
     assert prompt._endless == everything._endless == {"letters.seal", "letters.archive"}
