@@ -372,7 +372,10 @@ def _long_work(house: House) -> dict[str, Handler]:
 
 
 def _unhurried(house: House) -> list[Periodic]:
-    from portal.api import repeating
+    from portal.api import repeating, tokens
+
+    def revoke_tokens(act: Act, _payload: Mapping[str, Any]) -> None:
+        db.run(tokens.revoke_forfeited, act)
 
     def forget_answers(act: Act, _payload: Mapping[str, Any]) -> None:
         db.run(repeating.sweep, act)
@@ -384,6 +387,8 @@ def _unhurried(house: House) -> list[Periodic]:
         return bool(db.read(attesting.owed, act, parties=house.attesters))
 
     return [
+        # Before the events of accounts are swept, which it reads.
+        Periodic("api.revoke", timedelta(hours=1), revoke_tokens, partial(db.read, tokens.has_forfeited)),
         *_sweeping(house),
         Periodic("audit.attest", timedelta(hours=1), attest, is_owed),
         Periodic("api.sweep", timedelta(hours=1), forget_answers, partial(db.read, repeating.is_past)),

@@ -8,7 +8,7 @@ nothing that binds (`portal.kernel.act.POLICY`).
 from __future__ import annotations
 
 import secrets
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import ClassVar, Final
@@ -34,6 +34,8 @@ ACCESS: Final = timedelta(hours=1)
 """How long an access token of OAuth is good."""
 NOTED_EVERY: Final = timedelta(minutes=1)
 """How exact the time of the last use is: a program that reads does not write with each request."""
+_TAKEN_BACK: Final = identity.taken_back_since(ApiToken.created_by, ApiToken.created_at)
+"""Whoever was in the account until then may have made the token."""
 
 
 class TokenNeeded(Refused):
@@ -190,6 +192,27 @@ def new_secret() -> str:
     return PREFIX + secrets.token_urlsafe(32)
 
 
+# --- the worker -------------------------------------------------------------------------------------
+
+
+def has_forfeited(session: Session, act: Act) -> bool:
+    """Whether `revoke_forfeited` would find something."""
+    return bool(_forfeited(session, act))
+
+
+def revoke_forfeited(session: Session, act: Act) -> None:
+    """Revoke what is refused already because its account was taken back: a token outlasts that memory."""
+    for row in _forfeited(session, act):
+        _revoke(session, act, row)
+
+
+def _forfeited(session: Session, act: Act) -> Sequence[ApiToken]:
+    query = sa.select(ApiToken).where(
+        ApiToken.revoked_at.is_(None), ApiToken.expires_at > act.at, _TAKEN_BACK
+    )
+    return session.scalars(query).all()
+
+
 # --- inside ---------------------------------------------------------------------------------------
 
 
@@ -236,10 +259,12 @@ def _calendars(session: Session, act: Act) -> sa.Select[ApiToken]:
 
 
 def _seat_in_force(session: Session, row: ApiToken, at: datetime) -> members.SeatView | None:
-    """The token's seat, unless the token, the seat or the account has ended."""
+    """The token's seat, unless the token, the seat or the account has ended, or that was taken back."""
     if row.seat_id is None or row.revoked_at is not None or row.expires_at <= at:
         return None
     seat = members.seat(session, row.seat_id)
+    if session.scalar(sa.select(ApiToken.id).where(ApiToken.id == row.id, _TAKEN_BACK)):
+        return None
     return seat if seat.ended_at is None and not seat.rests else None
 
 

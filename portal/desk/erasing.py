@@ -133,6 +133,7 @@ def erase(session: Session, act: Act, *, person_id: str, shown: str) -> None:
         signed=_has_signed(session, person_id),
     )  # fmt: skip
     outbox.forget_to(session, addresses)
+    _forget_answers(session, addresses)
     for table, who, name in NAMES:
         rows = Base.metadata.tables[table]
         session.execute(sa.update(rows).where(rows.c[who] == person_id).values({name: NOBODY}))
@@ -144,6 +145,13 @@ def erase(session: Session, act: Act, *, person_id: str, shown: str) -> None:
         session.execute(sa.delete(rows).where(rows.c.person_id == person_id))
     identity.empty_account(session, person_id=person_id, name=NOBODY, instead=_instead(person_id))
     log.append(session, act, "desk:person:erased", person_id, {})
+
+
+def _forget_answers(session: Session, addresses: frozenset[str]) -> None:
+    """What the API keeps to answer a repeated request may be the person's invitation."""
+    rows = Base.metadata.tables["api_answer"]
+    for address in addresses:
+        session.execute(sa.delete(rows).where(rows.c.answer.icontains(f'"{address}"', autoescape=True)))
 
 
 def ask(session: Session, act: Act) -> None:

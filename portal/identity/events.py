@@ -112,6 +112,16 @@ def account_events(session: Session, act: Act) -> tuple[EventView, ...]:
     )  # fmt: skip
 
 
+def taken_back_since(
+    person_id: sa.SQLColumnExpression[str | None], since: sa.SQLColumnExpression[datetime]
+) -> sa.Exists:
+    """Whether what shuts an intruder out was done with the account; known during `KEPT`. For other rooms."""
+    kinds = (EventKind.password_reset, EventKind.disabled, EventKind.factors_forgotten)
+    return sa.exists().where(
+        AccountEvent.person_id == person_id, AccountEvent.kind.in_(kinds), AccountEvent.at >= since
+    )
+
+
 def _sign_ins(session: Session, act: Act, person_id: str) -> list[tuple[str, str]]:
     """Corner and browser of every sign-in that is still known."""
     rows = session.execute(

@@ -27,7 +27,7 @@ from portal.identity.arriving import (
 from portal.identity.checking import SIGN_IN, Answer, ask, count_ask
 from portal.identity.demonstration import codes_of_now, give_app, seconds_left
 from portal.identity.events import KEPT as EVENTS_KEPT
-from portal.identity.events import EventKind, EventView, account_events
+from portal.identity.events import EventKind, EventView, account_events, taken_back_since
 from portal.identity.events import note as note_event
 from portal.identity.factors import (
     Factors,
@@ -232,6 +232,7 @@ __all__ = [
     "strengthen_purpose",
     "sweep",
     "take_second_step",
+    "taken_back_since",
     "token_hash",
     "token_state",
     "unlink",

@@ -11,6 +11,8 @@ from portal.api import tokens
 from portal.api.scopes import Scope
 from portal.api.tokens import TokenNeeded
 from portal.api.v1 import OPERATIONS
+from portal.desk import erasing
+from portal.identity import events
 from portal.kernel.act import (
     MEMBER_ROLES,
     POLICY,
@@ -88,6 +90,35 @@ def test_it_ends_with_its_time_and_rests_with_the_account(sqlite_database):
         connection.exec_driver_sql("UPDATE person SET disabled_at = created_at")
     with pytest.raises(TokenNeeded):
         used(secret)
+
+
+@pytest.mark.parametrize("kind", ["password_reset", "disabled", "factors_forgotten"])
+def test_an_intruders_token_ends_for_good_when_the_account_is_taken_back(database, kind):
+    act = colleague()
+    stolen, of_another = token(act).secret, token().secret
+    db.run(events.note, now(), person_id=act.person_id, kind=events.EventKind(kind))
+    new = token(replace(act, at=now().at)).secret
+    with pytest.raises(TokenNeeded):
+        used(stolen)
+    assert db.read(tokens.has_forfeited, now())
+    db.run(tokens.revoke_forfeited, now())
+    assert not db.read(tokens.has_forfeited, now())
+    assert db.run(events.sweep, replace(now(), at=now().at + 2 * events.KEPT))
+    with pytest.raises(TokenNeeded):
+        used(stolen)
+    assert used(new)
+    assert used(of_another)
+
+
+def test_no_kept_answer_holds_an_erased_address(empty):
+    who = {"person_id": colleague().person_id}
+    (email,), (seat_id,) = column("SELECT email FROM person"), column("SELECT id FROM seat")
+    for key, contact in (("theirs", email), ("other", f"x{email}")):
+        entry = {"names": {"en": key}, "category": "games", "contact_email": contact}
+        assert program(empty).post(MEMBERS, json=entry, headers={"Idempotency-Key": key}).status_code == 201
+    db.run(members.end_seat, now(), seat_id=seat_id)
+    db.run(erasing.erase, now(), shown=db.read(erasing.plan, now(), **who).digest, **who)
+    assert column("SELECT key FROM api_answer") == ["other"]
 
 
 def test_only_its_owner_and_administrators_see_and_revoke_it(sqlite_database):
