@@ -325,6 +325,13 @@ def claims_of_seat(session: Session, act: Act, *, seat_id: str) -> tuple[ClaimVi
     return claim_views(session, session.scalars(query))
 
 
+def claims_after(session: Session, act: Act, *, after: str, limit: int) -> tuple[ClaimView, ...]:
+    """For staff: at most *limit* claims of any seat whose ids follow *after*, the oldest first."""
+    require(act, Permission.member_read)
+    query = sa.select(Authority).where(Authority.id > after).order_by(Authority.id).limit(limit)
+    return claim_views(session, session.scalars(query))
+
+
 def waiting_claims(session: Session, act: Act) -> tuple[ClaimView, ...]:
     """What staff is to verify, the oldest first."""
     require(act, Permission.authority_verify, to_look=True)

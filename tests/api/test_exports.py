@@ -42,7 +42,13 @@ def test_every_list_is_a_table(portal, api):
         for name in exporting.TABLES
     }
     assert [name for name, rows in found.items() if not rows] == []
-    for name, table in (("signoffs", "roll_entry"), ("deliveries", "delivery"), ("revisions", "revision")):
+    for name, table in (
+        ("signoffs", "roll_entry"),
+        ("deliveries", "delivery"),
+        ("revisions", "revision"),
+        ("authorities", "authority"),
+        ("proposals", "letter_proposal"),
+    ):
         assert [len(found[name])] == ground.column(f"SELECT count(*) FROM {table}")
     assert found["members"][-1]["names.en"] == "'=1+1"
     head, *rows = (

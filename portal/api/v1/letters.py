@@ -1,6 +1,6 @@
 """Letters while they are written, their revisions, and the register of those that are issued."""
 
-from datetime import datetime
+from datetime import date, datetime
 from typing import Annotated, Any, Literal
 
 from pydantic import Field
@@ -11,9 +11,10 @@ from portal.api.scopes import Scope
 from portal.api.shapes import WHOLE, Download, Given, Id, IfMatch, Page, Paging, Prose, Shown, Texts
 from portal.campaigns import service as campaigns
 from portal.drafting import brief as briefs
-from portal.drafting import commenting
+from portal.drafting import commenting, library, proposed
 from portal.drafting import service as drafting
 from portal.kernel.act import Act, Permission, require
+from portal.kernel.digest import digest_of
 from portal.kernel.errors import Invalid, Problem
 from portal.kernel.sentence import say
 from portal.letters import service as letters
@@ -94,6 +95,43 @@ class Comment(Shown):
     written_at: datetime
     withdrawn_at: datetime | None
     is_resolved: bool
+
+
+class Proposal(Shown):
+    """A change that somebody proposed: `passage` would become `after`, or move `behind` another."""
+
+    id: str
+    revision_id: str
+    member_id: str | None
+    language: str
+    kind: str
+    heading: str
+    passage: str
+    after: str
+    behind: str
+    reason: str
+    audience: str
+    state: str
+    answer: str
+    written_at: datetime
+    decided_at: datetime | None
+
+
+class Clause(Shown):
+    """A passage of the library; `waiting` are newer words that counsel has not released."""
+
+    id: str
+    purpose: str
+    jurisdiction: str
+    text: Texts
+    waiting: Texts
+    citation: str
+    source: str
+    contested_by: str
+    verified_on: date | None
+    released_on: date | None
+    valid_from: date | None
+    valid_until: date | None
 
 
 class Edition(Shown):
@@ -202,6 +240,26 @@ def list_comments(session: Session, act: Act, letter_id: Id, paging: Paging) -> 
         for thread in threads
         for one in thread.comments
     )
+
+
+@api.at("GET /drafts/{letter_id}/proposals", READ, say("List the proposals"))
+def list_proposals(session: Session, act: Act, letter_id: Id, paging: Paging) -> Page[Proposal]:
+    """For all its revisions, as far as the seat may read them."""
+    latest = drafting.letter(session, act, letter_id=letter_id).latest
+    found = proposed.proposals(session, act, revision_id=latest.id) if latest else ()
+    return paging.page(
+        Proposal.of(one, member_id=one.author.member_id, kind=one.change.kind) for one in found
+    )
+
+
+@api.at("GET /clauses", READ, say("List the clauses"))
+def list_clauses(session: Session, act: Act, paging: Paging) -> Page[Clause]:
+    """Those that ship with the portal and the association's own, in a fixed order that means nothing."""
+    found = (
+        Clause.of(one.clause, waiting=one.waiting.text if one.waiting else {})
+        for one in library.entries(session, act)
+    )
+    return paging.page(found, lambda one: digest_of(one.id)[-32:])  # not every id is fit for a cursor
 
 
 @api.at("GET /campaigns/{campaign_id}/issues", READ, say("List the issued letters"))

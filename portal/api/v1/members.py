@@ -1,6 +1,6 @@
 """The registry, its import, seats and invitations."""
 
-from datetime import datetime
+from datetime import date, datetime
 from typing import Annotated, Literal
 
 from pydantic import Field
@@ -124,6 +124,24 @@ class Seat(Shown):
     rests: Annotated[bool, Field(description="Whether the account is disabled.")]
 
 
+class Authority(Shown):
+    """A claim that a seat may bind its member, or the association; without its evidence."""
+
+    id: str
+    seat_id: str
+    member_id: str | None
+    person_name: str
+    kind: members.AuthorityKind
+    words: str
+    document_date: date | None
+    valid_until: datetime | None
+    state: str
+    claimed_at: datetime
+    verified_at: datetime | None
+    closed_at: datetime | None
+    reason: str | None
+
+
 class Invitation(Shown):
     """The offer of a seat; never its link."""
 
@@ -214,6 +232,22 @@ def list_seats(session: Session, act: Act, member_id: Id, paging: Paging) -> Pag
 def list_staff(session: Session, act: Act, paging: Paging) -> Page[Seat]:
     """Those that have not ended."""
     return paging.page(_seats(session, act, None))
+
+
+@api.at("GET /authorities", READ, say("List the claims of authority"))
+def list_authorities(session: Session, act: Act, paging: Paging) -> Page[Authority]:
+    """The oldest first; also those of seats that have ended."""
+    found = [
+        Authority.of(
+            one,
+            seat_id=one.seat.id,
+            member_id=one.seat.member_id,
+            person_name=one.seat.person_name,
+            **vars(one.basis),
+        )
+        for one in members.claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
+    ]
+    return paging.cut(found, lambda one: one.id)
 
 
 @api.at("GET /members/{member_id}/invitations", READ, say("List a member’s invitations"))
