@@ -57,8 +57,9 @@ def territories(works: Mapping[str, int], members: Mapping[str, int], *, said: S
         shapes += [Outline(f"land-{shade}", data)] if data else []
     based = sorted((code for code in members if members[code] and is_drawn(code)), key=lambda c: -members[c])
     shapes += [Dot("based", *_at(code), 10) for code in sorted(based[:MOST_RINGS])]
+    rings = [(x - 12, y - 12, x + 12, y + 12) for x, y in map(_at, based[:MOST_RINGS])]
     for variant, (size, number) in SIZES.items():
-        shapes += _figures(works, variant, size)[:number]
+        shapes += _figures(works, variant, size, rings)[:number]
     return Picture(said, world["width"], world["height"], tuple(shapes))
 
 
@@ -82,19 +83,20 @@ def _at(code: str) -> tuple[float, float]:
     return float(x), float(y)
 
 
-def _figures(works: Mapping[str, int], variant: str, size: float) -> list[Shape]:
+def _figures(works: Mapping[str, int], variant: str, size: float, rings: list[Area]) -> list[Shape]:
     """The numbers of works, the greatest first; one that would cover another is left to the table."""
     world = _world()
     sheet: Area = (0.0, 0.0, world["width"], world["height"])
     found: list[Shape] = []
-    taken: list[Area] = []
+    taken = list(rings)
     for code in sorted(works, key=lambda one: (-works[one], one)):
         if not works[code] or code not in world["points"]:
             continue
         (x, y), text = _at(code), str(works[code])
-        places = [(x, y + size * 0.36, "middle"), (x + 14, y + size * 0.36, "start"),
-                  (x - 14, y + size * 0.36, "end"), (x, y + size * 1.2, "middle"),
-                  (x, y - size * 0.5, "middle")]  # fmt: skip
+        # Above or below before beside: a 1 beside a ring reads as 10.
+        places = [(x, y + size * 0.36, "middle"), (x, y - 13 - size * 0.3, "middle"),
+                  (x, y + 13 + size * 0.9, "middle"), (x + 20, y + size * 0.36, "start"),
+                  (x - 20, y + size * 0.36, "end")]  # fmt: skip
         label = first_free(
             [Label(f"figure-{variant}", *place[:2], text, place[2], size) for place in places], taken, sheet
         )
@@ -102,5 +104,5 @@ def _figures(works: Mapping[str, int], variant: str, size: float) -> list[Shape]
             found.append(label)
             left, top, right, bottom = box_of(label)
             # 9 and 5 are not 95; and a line of a browser is higher than its figures
-            taken.append((left - size * 0.3, top - size * 0.5, right + size * 0.3, bottom + size * 0.5))
+            taken.append((left - size * 0.6, top - size * 0.5, right + size * 0.6, bottom + size * 0.5))
     return found

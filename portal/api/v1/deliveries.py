@@ -12,6 +12,7 @@ from portal.api.scopes import Scope
 from portal.api.shapes import WHOLE, Given, Id, Instant, Line, Page, Paging, Prose, Shown, Texts, Upload
 from portal.correspondence import service as correspondence
 from portal.kernel.act import Act, Permission, require
+from portal.kernel.errors import Invalid, Problem
 from portal.kernel.sentence import say
 from portal.letters.house import House
 
@@ -221,6 +222,8 @@ def record_response(
     """It is never changed; of each demand the latest response that answers it counts."""
     require(act, Permission.response_record)  # before a file is stored
     assessed = {one.demand: one.assessment for one in body.assessed}
+    if len(assessed) < len(body.assessed):
+        raise Invalid([Problem("assessed", say("Assess each demand once."))])
     said = body.model_dump() | {"assessed": assessed, "file": _kept(body.file, house)}
     return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **said))
 
