@@ -179,7 +179,8 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         if not (folder / "seal.p12").exists():
             kept = seals / f"{next(turns)}-{sha256(passphrase.encode()).hexdigest()}"
             seal.make_self_made_ca(kept, name, passphrase=passphrase, at=at)
-            shutil.copytree(kept, folder, dirs_exist_ok=True)
+            for file in kept.iterdir():
+                shutil.copy(file, folder)
         return folder / "seal.p12"
 
     seals, turns = tmp_path_factory.mktemp("seals"), cycle(range(16))

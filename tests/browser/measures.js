@@ -88,7 +88,8 @@
       const holder = node.parentElement;
       if (["OPTION", "SCRIPT", "TEXTAREA", "TITLE", "DESC"].includes(holder.tagName.toUpperCase())) continue;
       if (!holder.checkVisibility({ visibilityProperty: true, opacityProperty: true })) continue;
-      const size = parseFloat(getComputedStyle(holder).fontSize);
+      // In a picture the size is in the picture's own units, which a small screen scales down.
+      const size = parseFloat(getComputedStyle(holder).fontSize) * (holder.getScreenCTM?.()?.d ?? 1);
       range.selectNodeContents(node);
       const frame = window.rensho.frame(holder);
       for (const rect of range.getClientRects()) {

@@ -163,5 +163,5 @@ def test_the_letters_page_offers_the_copy(site):  # noqa: F811
     client = site.client(stage.staff)
     assert client.get(f"{page}/public/archival.pdf").data in {made.data for _, made, _ in copies}
     assert client.get(f"{page}/public/archival.proof").text.startswith("c2sp.org/tlog-proof@v1")
-    paths = db.read(bundling._collect, stage.staff, issue_id=issue.id, house=house)[2]
+    paths = db.read(bundling.collect, stage.staff, issue_id=issue.id, house=house)[2]
     assert {"public/letter.public.archival.pdf", "checking/letter.archival.tlog-proof"} <= set(paths)
