@@ -3,6 +3,7 @@
 import re
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
+from itertools import count
 
 import pytest
 from hypothesis import given
@@ -145,3 +146,10 @@ def test_only_a_rehearsal_has_proofs_of_everything():
         if re.search(r"Proof\(\s*(permission=)?None", path.read_text())
     ]
     assert found == ["portal/rehearsal/play.py"]
+
+
+def test_identifiers_of_one_millisecond_sort_in_their_order(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr("time.time_ns", count(1_800_000_000 * 10**9, 1_000).__next__)
+        made = [new_id() for _ in range(100)]
+    assert made == sorted(made)
