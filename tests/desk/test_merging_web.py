@@ -197,7 +197,7 @@ def test_an_import_says_which_names_are_there_already(staff, pair):
     )
     assert answer.status_code == 200
     assert answer.text.count(">same name<") == 1  # mizuki is entered already, and shown as a change
-    assert "2 rows have the names of members" in answer.text
+    assert "1 row has the name of a member" in answer.text
 
 
 def test_a_sisters_people_are_offered_to_staff_only(app, staff, pair):
