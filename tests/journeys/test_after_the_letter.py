@@ -16,14 +16,14 @@ from portal.audit import log
 from portal.kernel.act import Act, Role
 from portal.kernel.digest import digest_bytes
 from portal.members import service as members
-from portal.rehearsal.play import PASSWORD
+from portal.rehearsal.play import PASSWORD, approve
 from portal.signoffs import service as signoffs
 from tests.browser import pages
 from tests.browser.site import Site, Visitor, site
 from tests.journeys.people import Person
 from tests.needs import npm_packages
 from tests.paper.reading import squeezed, text_of
-from tests.whole.afterwards import _staff, countersigned
+from tests.whole.afterwards import _signatories, _staff, countersigned
 
 pytestmark = pytest.mark.browser
 
@@ -129,12 +129,28 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
         one.proves_who_it_is()
         one.clicks("Place the decision")
         one.sees("This is the receipt.")
-    staff.opens(vote)
-    staff.clicks("Declare it carried now")
+    carries(all_, vote)
+    return [one.name for one in joiners]
+
+
+def carries(all_: Coalition, vote: str) -> None:
+    all_.staff.opens(vote)
+    all_.staff.clicks("Declare it carried now")
     all_.officer.opens(f"{vote}/countersign")
     all_.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
     all_.officer.clicks("Countersign")
-    return [one.name for one in joiners]
+
+
+def the_follow_up_goes_out(all_: Coalition, draft: str) -> Path:
+    """Its public edition. Members approve as in any vote; three did so by clicking a moment ago."""
+    all_.staff.opens(f"{draft}/rounds/new")
+    all_.staff.clicks("Open the vote")
+    vote = all_.staff.page.url
+    for act in _signatories():
+        if act.member_id in {one.member_id for one in (*all_.early, *all_.late)} - {all_.leaver.member_id}:
+            approve(act, vote.rpartition("/")[2])
+    carries(all_, vote)
+    return issues_and_publishes(all_)[2]
 
 
 def one_withdraws(all_: Coalition, letter: str) -> str:
@@ -159,6 +175,7 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         delivers(all_, "E-mail")
         delivers(all_, "Registered post")
         a_partial_response_leads_to_a_follow_up(all_)
+        follow_up = portal.path("/drafts/*")
         joined = three_join(all_, letter)
         gone = one_withdraws(all_, letter)
         _page, second, second_pdf = issues_and_publishes(all_)
@@ -205,3 +222,10 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
             "email",
             "registered_post",
         }
+
+        third_pdf = the_follow_up_goes_out(all_, follow_up)
+        assert squeezed("Demand 1 has been met only in part.") in squeezed(text_of(third_pdf.read_bytes()))
+        stranger.opens("/verify")
+        stranger.gives_the_file("The letter’s PDF", third_pdf)
+        stranger.clicks("Check this file")
+        stranger.sees("This file is genuine", f"Follow-up to our letter {first}")
