@@ -14,6 +14,7 @@ import json
 import logging
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import StrEnum
@@ -422,6 +423,14 @@ def watch(told: Callable[[Callable[..., Any], str], None] | None) -> None:
     _told = told
 
 
+_committed: ContextVar[str | None] = ContextVar("rensho_committed", default=None)
+
+
+def has_committed(request_id: str) -> bool:
+    """Whether this thread's last use case was of that request: what fails afterwards has not undone it."""
+    return _committed.get() == request_id
+
+
 def run(use_case: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args: P.args, **kw: P.kwargs) -> T:
     """Carry out *use_case* in one write transaction; try once more if it lost a race.
 
@@ -432,6 +441,7 @@ def run(use_case: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args:
     try:
         answer = _run(use_case, act, *args, **kw)
         outcome = "done"
+        _committed.set(act.request_id)
     except Refused as refused:
         outcome = refused.code
         raise

@@ -60,7 +60,8 @@ def take(database: db.Database, where: str) -> None:
     database.dispose()
     if database.is_sqlite:
         path = Path(database.url.removeprefix("sqlite:///"))
-        for ending in ("-wal", "-shm"):
+        # A new file: a cursor that a traceback still holds keeps its connection, and a lock on the old one.
+        for ending in ("", "-wal", "-shm"):
             path.with_name(path.name + ending).unlink(missing_ok=True)
         shutil.copyfile(where, path)
         return

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import binascii
 
 from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -182,7 +181,7 @@ def confirm() -> ResponseReturnValue:
         return redirect(url_for("members.import"), 303)
     try:
         data = base64.b64decode(form.table.data, validate=True)
-    except binascii.Error as error:
+    except ValueError as error:  # no base64, or not even ASCII
         raise NotFound from error
     entered = db.run(members.import_members, current_act(), data=data, shown=form.shown.data)
     sentence = say_n(

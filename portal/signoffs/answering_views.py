@@ -36,7 +36,7 @@ def sign(round_id: str) -> ResponseReturnValue:
                 sentence = say("The answer is prepared; your company’s signatories are told.")
                 return done(sentence, "signoffs.sign", round_id=round_id)
             receipt_ = db.run(
-                service.sign, form.prove(), round_id=round_id, key=form.key.data, **form.answer()
+                service.sign, form.prove(), round_id=round_id, key=form.key.data or "", **form.answer()
             )
             return done(
                 say("Your company’s answer is placed. This is the receipt."),
@@ -114,7 +114,7 @@ def withdraw(round_id: str) -> ResponseReturnValue:
                 service.withdraw,
                 form.prove(),
                 round_id=round_id,
-                key=form.key.data,
+                key=form.key.data or "",
                 reason=form.reason.data or "",
                 shown=form.shown.data or "",
             )

@@ -15,8 +15,9 @@ from flask import Flask, Response, current_app, flash, jsonify, redirect, render
 from flask.typing import ResponseReturnValue
 from flask_wtf.csrf import CSRFError
 from sqlalchemy.exc import SQLAlchemyError
-from werkzeug.exceptions import HTTPException, MethodNotAllowed
+from werkzeug.exceptions import BadHost, HTTPException, MethodNotAllowed
 
+from portal import db
 from portal.files.place import OutOfReach
 from portal.kernel.errors import Busy, Invalid, Refused, TooMany
 from portal.kernel.sentence import LANGUAGES, SOURCE, Sentence, say
@@ -103,6 +104,8 @@ def wants_json() -> bool:
 def _answer(
     status: int, code: str, sentence: Sentence, problems: tuple[Any, ...] = ()
 ) -> ResponseReturnValue:
+    if isinstance(request.routing_exception, BadHost):  # no address of a page can be built for it
+        return Response(str(sentence), status, mimetype="text/plain")
     try:
         return _told(status, code, sentence, problems)
     except (Busy, SQLAlchemyError):  # the page's own head asks the database who is signed in
@@ -180,6 +183,9 @@ def _unexpected(error: Exception) -> ResponseReturnValue:
     if current_app.testing or current_app.debug:
         raise error
     log.error("unexpected error, request %s", request_id(), exc_info=error)
+    if db.has_committed(request_id()):
+        said = say("Something went wrong on our side. Look first whether it was done, before you try again.")
+        return _answer(500, "unexpected", said)
     return _answer(500, "unexpected", _HTTP_SENTENCES[500])
 
 

@@ -20,6 +20,7 @@ from portal import db
 from tests import again
 from tests.faults.failing import Failing
 from tests.whole.access import walk
+from tests.whole.access.bodies import body_for
 from tests.whole.access.world import MEMBERS_ALONE, STAFF_ALONE, World
 
 ACTORS = (*MEMBERS_ALONE, *STAFF_ALONE, "no seat", "anonymous")
@@ -94,7 +95,7 @@ def possible(made: World, rule: Rule, snapshot: Snapshot, failing: Failing) -> S
     """The act of a route by the first who can do it; None where nobody can. Nothing of the try is kept."""
     for persona in ACTORS:
         (address,) = walk.addresses(made, rule, persona, "own")
-        send = partial(walk.ask, made, rule, "POST", persona, address)
+        send = partial(walk.ask, made, rule, "POST", persona, address, partial(_spared, failing))
         failing.begin(0)
         status = send().status_code
         if failing.commits:
@@ -102,6 +103,15 @@ def possible(made: World, rule: Rule, snapshot: Snapshot, failing: Failing) -> S
         if status in {200, 204, 303}:
             return send
     return None
+
+
+def _spared(failing: Failing, endpoint: str, made: World) -> object:
+    """What the form sends; looking that up is the test's own business, and does not fail."""
+    nth = failing.nth
+    failing.begin(0)
+    body = body_for(endpoint, made)
+    failing.begin(nth)
+    return body
 
 
 def fail_each(name: str, send: Send, snapshot: Snapshot, failing: Failing, found: Found) -> None:
@@ -148,5 +158,7 @@ def wrong(answer: TestResponse | None, now: set[str], wanted: set[str], trouble:
         yield f"answered {answer.status_code}, as if the request were wrong"
     elif now != wanted:
         yield f"said to be done, but changed were {sorted(now)} and not {sorted(wanted)}"
+    if answer is not None and now == wanted and "look first whether it was done" in answer.text.lower():
+        return  # done whole; what failed was the page after it, which does not deny that
     if now and (answer is None or answer.status_code >= 400):
         yield f"refused, but changed were {sorted(now)}"

@@ -4,11 +4,13 @@ import io
 import json
 import re
 from base64 import urlsafe_b64encode
+from datetime import timedelta
 
 import pytest
 from flask import Flask
-from werkzeug.test import EnvironBuilder
+from werkzeug.test import EnvironBuilder, run_wsgi_app
 
+from portal import db
 from portal.drafting.brief import read_toml
 from portal.drafting.docx_stream import By, by_of
 from portal.drafting.questions import changed_rows
@@ -16,8 +18,12 @@ from portal.identity import passkeys
 from portal.kernel.errors import Invalid
 from portal.signoffs.opening_forms import _parsed
 from portal.signoffs.rules import parse_rule
-from portal.web.requests import name_sent
+from portal.web.requests import current_act, name_sent
+from tests.faults.clients import APPROVE, hidden_fields
 from tests.identity.pages import small_app
+from tests.signoffs.conftest import stage_of  # noqa: F401 - a fixture
+from tests.signoffs.test_web import site  # noqa: F401 - a fixture
+from tests.whole.small import submit
 
 DEEP = "[" * 5_000
 LONG = "9" * 5_000
@@ -114,3 +120,35 @@ def test_a_form_takes_no_json(plain, text):
     headers = {"X-CSRFToken": _token(client)}
     answer = client.post("/sign-in", data=text, content_type="application/json", headers=headers)
     assert answer.status_code == 422
+
+
+def test_a_host_that_is_no_name_is_refused(plain):
+    environ = EnvironBuilder("/").get_environ() | {"HTTP_HOST": "a" * 300}
+    assert run_wsgi_app(plain, environ)[1].startswith("400")
+
+
+def test_a_table_that_is_no_ascii_and_a_form_without_its_key(site):  # noqa: F811
+    stage = site.stage
+    answer = submit(
+        site.client(stage.staff), "/members/import/confirm", on="/members/import", table="表", shown="x"
+    )
+    assert answer.status_code == 404
+    vote = stage.open(deadline=stage.staff.at + timedelta(days=20))
+    member, address = site.client(stage.signatories[stage.member_ids[0]]), f"/rounds/{vote.id}/sign"
+    fields = hidden_fields(member.get(address).text) | APPROVE
+    del fields["key"]
+    assert member.post(address, data=fields).status_code == 422
+
+
+@pytest.mark.parametrize(
+    ("acts", "said"), [(False, "nothing was changed"), (True, "Look first whether it was done")]
+)
+def test_an_error_after_the_act_does_not_deny_the_act(plain, acts, said):
+    def breaks():
+        if acts:
+            db.run(lambda _session, _act: None, current_act())
+        raise RuntimeError
+
+    breaks.access, plain.testing = "public", False
+    plain.add_url_rule("/breaks", view_func=breaks)
+    assert said in plain.test_client().get("/breaks").text

@@ -188,14 +188,21 @@ def _built(made: World, rule: Rule, values: Mapping[str, str]) -> str:
     return adapter.build(rule.endpoint, typed)
 
 
-def ask(made: World, rule: Rule, method: str, persona: str, address: str) -> TestResponse:
+def ask(
+    made: World,
+    rule: Rule,
+    method: str,
+    persona: str,
+    address: str,
+    body: Callable[[str, World], object] = body_for,
+) -> TestResponse:
     """One request; for a POST with what whoever may do it would send."""
     client, number = sign_in(made, persona), next(_ASKED)
     # Each from another network of this machine, so that no limit of attempts is met.
     whence = {"REMOTE_ADDR": f"127.{1 + number // 250}.{1 + number % 250}.1"}
     if method != "POST":
         return client.open(address, method=method, environ_overrides=whence)
-    return client.post(address, data=body_for(rule.endpoint, made), environ_overrides=whence)
+    return client.post(address, data=body(rule.endpoint, made), environ_overrides=whence)
 
 
 def line(made: World, rule: Rule, method: str, looks: Looks | None = None) -> Line:
