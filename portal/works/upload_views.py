@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
 from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import gettext
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -18,7 +19,7 @@ from portal.kernel.sentence import say, say_n
 from portal.web.requests import current_act, language, name_sent, route
 from portal.web.responses import done
 from portal.works import background, remarked, service, tables, uploads
-from portal.works.columns import Column
+from portal.works.columns import Column, plain
 from portal.works.forms import ConfirmForm, PasteForm, UploadForm
 from portal.works.list_views import done_undoably, list_page
 from portal.works.tables import How, ReadError, ReadResult, Wanted
@@ -146,24 +147,34 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
         wanted = _wanted(found, request.form)
     except Invalid as error:
         return _preview(act, campaign_id, error.problems)
+    said = {}
     if wanted.columns is not None:
         said = {name: wanted.columns[place] for place, name in enumerate(found.mapping.names) if name}
-        db.run(service.remember, act, member_id=here["member_id"], said=said)
-    return _read(act, campaign_id, wanted)
+    return _read(act, campaign_id, wanted, said)
 
 
-def _read(act: Act, campaign_id: str, wanted: Wanted) -> ResponseReturnValue:
+def _read(
+    act: Act, campaign_id: str, wanted: Wanted, said: Mapping[str, Column | None]
+) -> ResponseReturnValue:
+    """Read the file again; what was *said* of its columns is kept with that reading, or not at all."""
     here = in_campaign(act, campaign_id)
     upload, data = db.read(service.file_of, act, **here)
+
+    def with_columns(session: Session, act: Act, use_case: Callable[..., Any], **more: Any) -> Any:
+        service.remember(session, act, member_id=here["member_id"], said=said)
+        return use_case(session, act, **here, file_name=upload.file_name, **more)
+
     if data is None:
-        given, name = upload.file_digest, upload.file_name
-        return wait(db.run(background.ask_read, act, **here, file_name=name, given=given, wanted=wanted))
-    known = db.read(service.remembered, act, member_id=here["member_id"])
+        return wait(db.run(with_columns, act, background.ask_read, given=upload.file_digest, wanted=wanted))
+    known = dict(db.read(service.remembered, act, member_id=here["member_id"]))
+    known |= {plain(name): column for name, column in said.items() if plain(name)}
     try:
         result = tables.read(data, wanted=replace(wanted, remembered=known))
     except ReadError as error:
         return _preview(act, campaign_id, (Problem("", error.sentence),))
-    return _kept(act, campaign_id, upload.file_name, data, result)
+    compared = db.read(uploads.compare, act, **here, result=result)
+    db.run(with_columns, act, service.keep_upload, data=data, result=result, compared=compared)
+    return _to_preview(campaign_id)
 
 
 def _wanted(found: Preview, given: Mapping[str, str]) -> Wanted:
