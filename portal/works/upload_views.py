@@ -160,7 +160,7 @@ def _read(
     here = in_campaign(act, campaign_id)
     upload, data = db.read(service.file_of, act, **here)
 
-    def with_columns(session: Session, act: Act, use_case: Callable[..., Any], **more: Any) -> Any:
+    def with_columns(session: Session, act: Act, /, use_case: Callable[..., Any], **more: Any) -> Any:
         service.remember(session, act, member_id=here["member_id"], said=said)
         return use_case(session, act, **here, file_name=upload.file_name, **more)
 
