@@ -8,16 +8,15 @@ from __future__ import annotations
 
 import gzip
 import hashlib
-import io
+import struct
 import tomllib
 from collections import Counter
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
 import uharfbuzz as hb
-from fontTools.ttLib import TTFont
 
 FACES = Path(__file__).parent / "faces"
 
@@ -53,12 +52,11 @@ class Face:
 
     def __init__(self, name: str, data: bytes) -> None:
         self.name = name
-        font = TTFont(io.BytesIO(data), lazy=True)
-        if "glyf" not in font:
-            raise ValueError(f"{name} has no TrueType outlines, which a PDF font of this kind needs")
         self.outlines = hb.Face(hb.Blob(data))
+        if "glyf" not in self.outlines.table_tags:
+            raise ValueError(f"{name} has no TrueType outlines, which a PDF font of this kind needs")
         self._shaper = hb.Font(self.outlines)
-        self._scale = 1000 / self.outlines.upem
+        self._scale: float = 1000 / self.outlines.upem
         self.gids: dict[int, int] = {
             code: self._shaper.get_nominal_glyph(code) for code in self.outlines.unicodes
         }
@@ -66,26 +64,36 @@ class Face:
             round(self._shaper.get_glyph_h_advance(gid) * self._scale)
             for gid in range(self.outlines.glyph_count)
         ]
-        # (character, selector) → glyph: the forms that a variation selector asks for
-        self.sequences: dict[tuple[int, int], int] = {
+        self.postscript = str(self.outlines.get_name(hb.OTNameIdPredefined.POSTSCRIPT_NAME)).replace(" ", "")
+        self.metrics = self._metrics()
+
+    @cached_property
+    def sequences(self) -> dict[tuple[int, int], int]:
+        """(character, selector) → glyph: the forms that a variation selector asks for. Few letters do."""
+        return {
             (code, selector): self._shaper.get_variation_glyph(code, selector)
             for selector in self.outlines.variation_selectors
             for code in self.outlines.variation_unicodes(selector)
         }
-        self.postscript = str(font["name"].getDebugName(6)).replace(" ", "")
-        self.metrics = self._metrics(font)
 
-    def _metrics(self, font: Any) -> Metrics:
-        head, hhea, os2 = font["head"], font["hhea"], font["OS/2"]
-        thousandths = [round(v * self._scale) for v in (head.xMin, head.yMin, head.xMax, head.yMax)]
-        ascent = round(hhea.ascent * self._scale)
+    def _metrics(self) -> Metrics:
+        """From their places in the tables (OpenType): fontTools is slow to load."""
+        head, hhea, os2, post = (
+            self.outlines.reference_table(tag).data for tag in ("head", "hhea", "OS/2", "post")
+        )
+
+        def thousandths(table: bytes, at: int) -> int:
+            return round(int.from_bytes(table[at : at + 2], signed=True) * self._scale)
+
+        left, low, right, high = (thousandths(head, at) for at in (36, 38, 40, 42))
+        angle, fixed = struct.unpack_from(">4xi4xI", post)
         return Metrics(
-            ascent=ascent,
-            descent=round(hhea.descent * self._scale),
-            cap_height=round(getattr(os2, "sCapHeight", 0) * self._scale) or ascent,
-            bbox=(thousandths[0], thousandths[1], thousandths[2], thousandths[3]),
-            italic=float(font["post"].italicAngle),
-            fixed=bool(font["post"].isFixedPitch),
+            ascent=thousandths(hhea, 4),
+            descent=thousandths(hhea, 6),
+            cap_height=thousandths(os2, 88) or thousandths(hhea, 4),  # an old table ends before it
+            bbox=(left, low, right, high),
+            italic=angle / 65536,
+            fixed=bool(fixed),
         )
 
     def blank(self, gid: int) -> int:

@@ -2,11 +2,13 @@
 
 import gzip
 import hashlib
+import io
 
 import pytest
+from fontTools.ttLib import TTFont
 
 from portal.paper import glyphs
-from portal.paper.glyphs import FACES, Face, catalogue, face
+from portal.paper.glyphs import FACES, Face, Metrics, catalogue, face
 
 
 @pytest.mark.parametrize("name", sorted(catalogue()))
@@ -41,3 +43,14 @@ def test_a_changed_file_is_refused(monkeypatch, tmp_path):
 def test_outlines_must_be_truetype():
     with pytest.raises(Exception, match=r"TrueType|sfnt|Not a"):
         Face("nothing", b"OTTO" + b"\0" * 100)
+
+
+@pytest.mark.parametrize("name", catalogue())
+def test_name_and_metrics_are_those_that_fonttools_reads(name):
+    own = face(name)
+    font = TTFont(io.BytesIO(own.outlines.blob.data), lazy=True)
+    head, hhea, post = font["head"], font["hhea"], font["post"]
+    heights = (hhea.ascent, hhea.descent, getattr(font["OS/2"], "sCapHeight", 0) or hhea.ascent)
+    scaled = [round(n * 1000 / own.units) for n in (*heights, head.xMin, head.yMin, head.xMax, head.yMax)]
+    assert own.metrics == Metrics(*scaled[:3], tuple(scaled[3:]), post.italicAngle, bool(post.isFixedPitch))
+    assert own.postscript == font["name"].getDebugName(6).replace(" ", "")
