@@ -22,16 +22,20 @@ def proof(letter: Printed) -> Iterator[Block | NewPage]:
     """The page as blocks."""
     yield NewPage()
     whole = replace(letter.frame, first_top=letter.frame.top)
-    size = next((one for one in _SIZES if len(paginate(_page(letter, one), whole)) == 1), _SIZES[-1])
-    yield from _page(letter, size)
+    code = _code(letter)
+    for size in _SIZES:
+        blocks = list(_page(letter, code, size))
+        if len(paginate(blocks, whole)) == 1:
+            break
+    yield from blocks
 
 
-def _page(letter: Printed, size: float) -> Iterator[Block]:
+def _page(letter: Printed, code: Drawing, size: float) -> Iterator[Block]:
     languages = letter.languages
     title = both("proof", languages, "\n")
     head = heading(title, letter.main, bookmark=word("proof", letter.main), narrow=_CODE + 16)
     yield head
-    yield _code(letter)
+    yield code
     own = (letter.record.get("seal") or {}).get("self_made")
     checks = ("check_1", "check_2_self_made" if own else "check_2", "check_3")
     free = _CODE + 12 - _height(head)  # how far down the code stands beside the text

@@ -6,6 +6,7 @@ text. Explicit bidi controls never come here: `fonts.check_printable` refuses th
 
 from __future__ import annotations
 
+import re
 import unicodedata
 
 from bidi.algorithm import (
@@ -20,16 +21,13 @@ from bidi.algorithm import (
 
 _Place = tuple[int, int, int]
 """A level with where its piece begins and ends."""
+_MAYBE = re.compile("[\u0590-\u08ff\u200f\ufb1d-\ufeff\U00010800-\U00010fff\U0001e800-\U0001efff]")
+"""Where Unicode keeps its right-to-left characters (DerivedBidiClass.txt)."""
 
 
 def has_right_to_left(text: str) -> bool:
     """Whether any character is of a right-to-left script."""
-    if text.isascii():
-        return False
-    return any(
-        code >= 0x590 and unicodedata.bidirectional(char) in {"R", "AL", "AN"}
-        for char, code in zip(text, map(ord, text), strict=True)
-    )
+    return any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in _MAYBE.findall(text))
 
 
 def _levels(text: str) -> list[int]:

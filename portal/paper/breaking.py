@@ -8,10 +8,12 @@ a line.
 
 from __future__ import annotations
 
+import re
 import unicodedata
 from collections.abc import Callable, Iterable
+from functools import lru_cache
 
-from portal.paper.fonts import Family, clusters, is_japanese
+from portal.paper.fonts import Family, clings, clusters, is_japanese
 
 # 行頭禁則: closing marks, full stops, small kana, sound marks, iteration marks, units after a number
 NO_START = frozenset(
@@ -26,6 +28,8 @@ NO_PART = frozenset("—―…‥〳〴〵")
 # A number stays with 第 before it and with what it counts (第30条, 2026年): neither means anything alone
 COUNTERS = frozenset("年月日時分秒条項号章節款円社名人件点部版頁巻回枚個")
 SPACES = frozenset(" \u3000\u2002\u2003\u2009")
+# No rule parts a plain word, or it from its spaces: the rules are asked once for all of it.
+_STEP = re.compile(r"[A-Za-z0-9]+ *|.", re.DOTALL)
 
 
 def atoms(text: str) -> list[str]:
@@ -34,11 +38,11 @@ def atoms(text: str) -> list[str]:
     Each piece carries the spaces after it. A line feed ends its piece.
     """
     parts: list[str] = []
-    for cluster in clusters(text):
-        if parts and not _may_part(parts[-1], cluster):
-            parts[-1] += cluster
+    for step in _STEP.findall(text):
+        if parts and (clings(parts[-1], step[0]) or not _may_part(parts[-1], step)):
+            parts[-1] += step
         else:
-            parts.append(cluster)
+            parts.append(step)
     return parts
 
 
@@ -53,13 +57,14 @@ def _may_part(before: str, after: str) -> bool:
         # A mark that must not begin a line stays with the word even behind a space ("« ça »").
         word = before.rstrip("".join(SPACES))
         return not (first in NO_START or not word or word[-1] in NO_END)
-    if first in NO_START or _base(before) in NO_END:
+    base = _base(before)
+    if first in NO_START or base in NO_END:
         return False
     if last in NO_PART and first in NO_PART:
         return False
     if (last.isdecimal() and first in COUNTERS) or (last == "第" and first.isdecimal()):
         return False
-    if is_japanese(_base(before)) or is_japanese(first):
+    if is_japanese(base) or is_japanese(first):
         return True
     # well-known: a line may end after the hyphen between letters, not inside FCA-2026-0001
     return last in "-–" and len(before) > 2 and before[-2].isalpha() and first.isalpha()
@@ -118,14 +123,23 @@ def filled(
     return out
 
 
+@lru_cache(256)
+def broken(text: str, style: Family, room: float) -> tuple[str, ...]:
+    """`lines` of a text in one style, `room` in thousandths of its size.
+
+    The last ones are kept: a paragraph is tried before it is placed, and a running head is on every page.
+    """
+    return tuple(lines(text, style.width, room))
+
+
 def fitted(text: str, style: Family, size: float, width: float) -> list[str]:
     """The lines of a text of this size in a width in points, without the spaces at their ends.
 
     Raises MissingGlyph or UnprintableText with the entire line named, before it is in pieces.
     """
     for whole in text.split("\n"):
-        style.runs(whole)
-    return [line.rstrip(" \u3000\n") for line in lines(text, style.width, width * 1000 / size)]
+        style.width(whole)
+    return [line.rstrip(" \u3000\n") for line in broken(text, style, width * 1000 / size)]
 
 
 def _cut(atom: str, at: int, measure: Callable[[int, int], float], first: float, width: float) -> list[str]:

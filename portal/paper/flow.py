@@ -112,7 +112,7 @@ class Text:
         if not self.justify and self.style.language != "ja":
             return best
         for less in (0, 1000, 2000):
-            tried = self._filled(room - less)
+            tried = self._filled(room - less) if less else best
             if len(tried) < 2 or len(tried[-1].rstrip()) > _RUNT:
                 return tried if len(tried) == len(best) else best
         return best
@@ -135,7 +135,7 @@ class Text:
             self.style.runs(whole)
 
     def _filled(self, room: float) -> list[str]:
-        return breaking.lines(self.text, self.style.width, room)
+        return list(breaking.broken(self.text, self.style, room))
 
     def _set(self, at: int, line: str) -> tuple[Run, ...]:
         """The glyphs of a line that begins at this place of the text."""
@@ -202,17 +202,14 @@ def _apart(runs: tuple[Run, ...], slack: float, *, justified: bool) -> tuple[Run
     left = slack - _WIDEST_GAP * len(meeting)
     extra = left / others if justified and others > _FEWEST and 0 < left <= _WIDEST_GAP * others else 0.0
     gap = min(_WIDEST_GAP, slack / len(meeting))
-    more = {places[n]: int(gap - (extra if n in wide else 0.0)) for n in meeting}
-    return tuple(
-        replace(
-            run,
-            glyphs=tuple(
-                replace(glyph, advance=glyph.advance + more[n, at]) if (n, at) in more else glyph
-                for at, glyph in enumerate(run.glyphs)
-            ),
-        )
-        for n, run in enumerate(runs)
-    )
+    spaced = list(runs)
+    for place in meeting:
+        n, at = places[place]
+        glyphs = list(spaced[n].glyphs)
+        more = int(gap - (extra if place in wide else 0.0))
+        glyphs[at] = replace(glyphs[at], advance=glyphs[at].advance + more)
+        spaced[n] = Run(runs[n].face, tuple(glyphs))
+    return tuple(spaced)
 
 
 def _script(text: str) -> str:

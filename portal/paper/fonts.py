@@ -9,14 +9,15 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from functools import cache
-from typing import Literal
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cache, lru_cache
+from typing import Literal, TypeVar
 
 from portal.paper.bidi import has_right_to_left, visual_pieces
 from portal.paper.glyphs import Face, Glyph, face
 
+T = TypeVar("T")
 Style = Literal["serif", "serif-bold", "serif-italic", "sans"]
 
 _LATIN: dict[Style, str] = {
@@ -86,16 +87,19 @@ def is_japanese(char: str) -> bool:
     return unicodedata.east_asian_width(char) in "WF"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class Run:
-    """Neighbouring glyphs of one face, in visual order. `width` in thousandths of the type size."""
+    """Neighbouring glyphs of one face, in visual order. `width` in thousandths of the type size.
+
+    It equals only itself, so that it is a key whose glyphs nobody has to go through.
+    """
 
     face: Face
     glyphs: tuple[Glyph, ...]
+    width: int = field(init=False)
 
-    @property
-    def width(self) -> int:
-        return sum(glyph.advance for glyph in self.glyphs)
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "width", sum(glyph.advance for glyph in self.glyphs))
 
 
 def _in_a_row(piece: str, used: Face) -> Iterator[Glyph]:
@@ -110,6 +114,17 @@ class NeedsShapingError(Exception):
     """The character cannot be set by itself."""
 
 
+class ByCharacter(dict[str, T]):
+    """What *find* says of each character, asked once. A dictionary answers sooner than `functools.cache`."""
+
+    def __init__(self, find: Callable[[str], T]) -> None:
+        self._find = find
+
+    def __missing__(self, char: str) -> T:
+        found = self[char] = self._find(char)
+        return found
+
+
 class Family:
     """Faces in order for one style and language. Shared between documents; only caches change."""
 
@@ -118,8 +133,9 @@ class Family:
         first = [_LATIN[style], _JAPANESE[style]]
         self._names = [*first, *_OTHERS, _KOREAN, _CHINESE]
         self._latin = face(first[0])
-        self._plain: dict[int, tuple[Face, Glyph]] = {}
-        self._advance = cache(lambda char: self.plain(char)[1].advance)
+        self._plain: dict[str, tuple[Face, Glyph]] = {}
+        self._advance = ByCharacter(lambda char: self.plain(char)[1].advance).__getitem__
+        self._line = lru_cache(1024)(self._set)  # a line is checked, measured and drawn; a head on each page
         self._tokens: dict[str, tuple[Run, ...]] = {}
         self._kerned = style != "sans"  # a schedule is measured character by character, for speed
 
@@ -148,12 +164,12 @@ class Family:
 
     def plain(self, char: str) -> tuple[Face, Glyph]:
         """Face and glyph of a character that stands by itself. Raises MissingGlyph."""
-        found = self._plain.get(ord(char))
+        found = self._plain.get(char)
         if found is None:
             if needs_shaping(char) or self._ambiguous(char):
                 raise NeedsShapingError
             check_printable(char)  # a soft hyphen, for one, does have a glyph
-            found = self._plain[ord(char)] = self._look_up(char)
+            found = self._plain[char] = self._look_up(char)
         return found
 
     def _look_up(self, char: str) -> tuple[Face, Glyph]:
@@ -180,6 +196,9 @@ class Family:
 
     def runs(self, text: str) -> tuple[Run, ...]:
         """The line's glyphs from left to right. Raises MissingGlyph, UnprintableText."""
+        return self._line(text)
+
+    def _set(self, text: str) -> tuple[Run, ...]:
         try:
             check_printable(text)
             if has_right_to_left(text):
@@ -224,7 +243,10 @@ class Family:
         joined, used = "", None
         parts = clusters(text)
         for before, cluster, after in zip(["", *parts], parts, [*parts[1:], ""], strict=False):
-            chosen = self._face_of(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
+            if cluster in self._plain:
+                chosen = self._plain[cluster][0]
+            else:
+                chosen = self._face_of(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
             alone = len(cluster) == 2 and ord(cluster[1]) in _SELECTORS
             if joined and (chosen is not used or alone or ord(joined[-1]) in _SELECTORS):
                 assert used is not None
@@ -281,15 +303,20 @@ def needs_shaping(char: str) -> bool:
     )
 
 
+def clings(before: str, char: str) -> bool:
+    """Whether the character is part of the last one of `before`: a mark, or a selector."""
+    if char < "\u0300":
+        return False
+    if "\u1160" <= char < "\u1200":  # vowels and finals of decomposed hangul stay with their consonant
+        return "\u1100" <= before[-1] < "\u1200"
+    return unicodedata.category(char) in {"Mn", "Mc", "Me"}
+
+
 def clusters(text: str) -> list[str]:
     """The text in pieces that must not be parted: a character with the marks and selectors after it."""
     parts: list[str] = []
     for char in text:
-        code = ord(char)
-        joins = code >= 0x300 and unicodedata.category(char) in {"Mn", "Mc", "Me"}
-        # Vowels and finals of decomposed hangul stay with the consonant before them.
-        joins = joins or (0x1160 <= code < 0x1200 and bool(parts) and 0x1100 <= ord(parts[-1][-1]) < 0x1200)
-        if joins and parts:
+        if parts and clings(parts[-1], char):
             parts[-1] += char
         else:
             parts.append(char)

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.paper.breaking import NO_END, NO_START, atoms, lines
-from portal.paper.fonts import clusters, is_japanese
+from portal.paper.breaking import NO_END, NO_START, atoms, fitted, lines
+from portal.paper.fonts import clusters, family, is_japanese
 
 
 def columns(text: str) -> float:
@@ -93,3 +93,10 @@ def test_the_unavoidable_still_ends(text, width):
 def test_long_text_takes_time_in_proportion():
     text = "あ、" * 50_000
     assert sum(map(len, lines(text, columns, 80))) == len(text)
+
+
+def test_lines_that_are_kept_do_not_answer_for_another_face_size_or_width():
+    text, sans = "Harbour of Glass", family("sans", "en")
+    assert fitted(text, sans, 10, 75) == [text]
+    for other in ((family("serif-bold", "en"), 10, 75), (sans, 12, 75), (sans, 10, 60)):
+        assert fitted(text, *other) == ["Harbour of", "Glass"]

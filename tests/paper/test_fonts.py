@@ -1,11 +1,13 @@
 """Which face sets which character, what is refused, and that the text comes back."""
 
+import unicodedata
 from datetime import UTC, datetime
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from portal.paper.bidi import has_right_to_left
 from portal.paper.fonts import (
     MissingGlyph,
     UnprintableText,
@@ -160,3 +162,8 @@ def test_ambiguous_marks_are_narrow_by_a_latin_word(style):
         assert {run.face for run in family(style, "ja").runs(text)} == {latin}
     for text in ("“夜”", "夜……", "――夜"):
         assert {run.face for run in family(style, "ja").runs(text)} == {japanese}
+
+
+def test_no_right_to_left_character_is_overlooked():
+    leftward = (c for c in map(chr, range(0x110000)) if unicodedata.bidirectional(c) in {"R", "AL", "AN"})
+    assert all(map(has_right_to_left, leftward))
