@@ -8,16 +8,15 @@ share a glyph or a character lies outside the Basic Multilingual Plane.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
-from itertools import groupby
-from operator import itemgetter
+from collections.abc import Callable, Iterable
+from functools import lru_cache
 from typing import Any
 
 import uharfbuzz as hb
 from reportlab.pdfbase import pdfdoc
 from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName, PDFString
 
-from portal.paper.fonts import Family, NeedsShapingError, Run, total_width
+from portal.paper.fonts import ByCharacter, Family, NeedsShapingError, Run, total_width
 from portal.paper.glyphs import Face, Glyph
 
 # Tables that a PDF reader does not read from an embedded TrueType font.
@@ -61,8 +60,8 @@ class Ink:
 
     def __init__(self) -> None:
         self._used: dict[str, _Used] = {}
-        # (style's identity, character) → font name and code; the styles live as long as the process
-        self._plain: dict[tuple[int, str], tuple[str, str]] = {}
+        self._pens: dict[tuple[Family, float], Callable[[str], str]] = {}
+        self._shown = lru_cache(2048)(self._show)  # words come again; their codes are this document's
 
     def _of(self, face: Face) -> _Used:
         found = self._used.get(face.name)
@@ -75,34 +74,46 @@ class Ink:
 
         `extra` thousandths of the size are added after full-width characters (justification).
         """
-        out: list[str] = []
-        for run in runs:
-            used = self._of(run.face)
-            out.append(f"/{used.name} {size:g} Tf")
-            out += _array(used, run, size, extra)
-        return " ".join(out)
+        return " ".join([self._shown(run, size, extra) for run in runs])
+
+    def _show(self, run: Run, size: float, extra: float) -> str:
+        used = self._of(run.face)
+        return " ".join([f"/{used.name} {size:g} Tf", *_array(used, run, size, extra)])
 
     def line(self, x: float, y: float, runs: Iterable[Run], size: float, *, extra: float = 0.0) -> str:
         """Operators for a line that begins at (x, y), in points from the lower left corner."""
         return f"1 0 0 1 {x:.2f} {y:.2f} Tm {self.show(runs, size, extra=extra)}"
 
-    def quick(self, x: float, y: float, text: str, size: float, style: Family) -> str:
-        """Like `line` for text not set yet; fast for the plain characters of a long table."""
-        plain = self._plain
-        try:
-            coded = [plain.get((id(style), char)) or self._learn(style, char) for char in text]
-        except NeedsShapingError:
-            return self.line(x, y, style.runs(text), size)
-        shown = [f"1 0 0 1 {x:.2f} {y:.2f} Tm"]
-        for name, group in groupby(coded, key=itemgetter(0)):
-            shown.append(f"/{name} {size:g} Tf <{''.join([code for _, code in group])}> Tj")
-        return " ".join(shown)
+    def pen(self, style: Family, size: float) -> Callable[[str], str]:
+        """Like `show` for text not set yet; fast for the plain characters of a long table.
 
-    def _learn(self, style: Family, char: str) -> tuple[str, str]:
-        face, glyph = style.plain(char)
-        used = self._of(face)
-        learnt = self._plain[id(style), char] = (used.name, f"{used.code(glyph):04X}")
-        return learnt
+        What it gives begins with a space, or is empty.
+        """
+        if (style, size) not in self._pens:
+            self._pens[style, size] = self._pen(style, size)
+        return self._pens[style, size]
+
+    def _pen(self, style: Family, size: float) -> Callable[[str], str]:
+        def learn(char: str) -> tuple[_Used, str, str]:
+            """Its font, its code, and its code after a character of another font."""
+            face, glyph = style.plain(char)
+            used = self._of(face)
+            code = f"{used.code(glyph):04X}"
+            return used, code, f"> Tj /{used.name} {size:g} Tf <{code}"
+
+        known = ByCharacter(learn).__getitem__
+
+        def write(text: str) -> str:
+            out, last = "", None
+            try:
+                for used, code, changing in map(known, text):
+                    out += code if used is last else changing
+                    last = used
+            except NeedsShapingError:
+                return f" {self.show(style.runs(text), size)}"
+            return f"{out}> Tj".removeprefix("> Tj")  # before the first font there is nothing to end
+
+        return write
 
     def embed(self, document: Any) -> None:
         """Writes the subset fonts into ReportLab's document, in order of first use."""

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import hashlib
 import io
+import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import lru_cache
 from typing import Any
 
 from reportlab.lib.pagesizes import A4
-from reportlab.pdfbase.pdfdoc import PDFDictionary
+from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName
 from reportlab.pdfgen.canvas import Canvas
 
 from portal.paper.fonts import Family, Run, family, total_width
@@ -45,7 +47,8 @@ class Sheet:
         self.page = 1
         self._canvas: Any = _Canvas(io.BytesIO(), pagesize=size, invariant=1, pageCompression=1)
         self._codes: list[str] = []
-        self._contents: list[str] = []
+        self._contents: list[bytes] = []  # packed, page by page: thousands of them may wait here
+        self._identity = hashlib.sha256()
         self._attachments: list[Attachment] = []
         self._pictures: dict[str, Image] = {}
         self._shown: dict[int, set[str]] = {}
@@ -59,7 +62,7 @@ class Sheet:
     def text(self, x: float, y: float, runs: Sequence[Run], size: float, *, colour: Colour = BLACK,
              extra: float = 0.0) -> None:  # fmt: skip
         """A set line, its baseline beginning at (x, y)."""
-        self.put(f"{_rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
+        self.put(f"{rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
 
     def words(self, x: float, y: float, text: str, size: float, *, style: Family, align: str = "left",
               colour: Colour = BLACK) -> float:  # fmt: skip
@@ -72,7 +75,7 @@ class Sheet:
 
     def rule(self, x0: float, y: float, x1: float, *, weight: float = 0.5, colour: Colour = BLACK) -> None:
         """A horizontal rule, an artifact."""
-        self.put(f"/Artifact BMC {_rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC")
+        self.put(f"/Artifact BMC {rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC")
 
     def picture(self, x: float, y: float, width: float, height: float, picture: Image, *,
                 part: tuple[float, float] = (0.0, 1.0)) -> None:  # fmt: skip
@@ -117,7 +120,9 @@ class Sheet:
         """Ends the page."""
         self._canvas._code.append(" ")  # noqa: SLF001 - an empty page would not be written
         self._canvas.showPage()
-        self._contents.append("\n".join(self._codes))
+        content = "\n".join(self._codes).encode("ascii")
+        self._identity.update(b"\0" + content if self._contents else content)
+        self._contents.append(zlib.compress(content))
         self._codes = []
         self.page += 1
 
@@ -128,11 +133,12 @@ class Sheet:
         if self._codes:
             self.next_page()
         document = self._canvas._doc  # noqa: SLF001 - the document behind the canvas is the product
+        deflated = {"Filter": PDFArray([PDFName("FlateDecode")])}
         for number, content in enumerate(self._contents, 1):
             page = document.idToObject[f"Page{number}"]
             page.__NoDefault__ = [*page.__NoDefault__, "StructParents", "Tabs"]
             page.Trans = None  # ReportLab writes an empty transition, which PDF/A has no place for
-            page.Contents = document.Reference(Stream({}, content.encode("ascii")))
+            page.Contents = document.Reference(Stream(deflated, content, packed=False))
         drawn = {key: document.Reference(one.stream()) for key, one in sorted(self._pictures.items())}
         for number, keys in self._shown.items():
             page = document.idToObject[f"Page{number}"]
@@ -141,15 +147,16 @@ class Sheet:
         self.ink.embed(document)
         self.tags.write(document, len(self._contents))
         describe(document, self.about, self._attachments)
-        identity = hashlib.sha256("\0".join(self._contents).encode())
         for attachment in self._attachments:
-            identity.update(attachment.data)
-        digest = identity.hexdigest()[:32].encode()
+            self._identity.update(attachment.data)
+        digest = self._identity.hexdigest()[:32].encode()
         document._ID = b"[<" + digest + b"><" + digest + b">]\n"  # noqa: SLF001 - else ReportLab reads a clock
         return bytes(document.GetPDFData(self._canvas))
 
 
-def _rgb(colour: Colour) -> str:
+@lru_cache(64)
+def rgb(colour: Colour) -> str:
+    """The operands of a colour."""
     return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
 
 

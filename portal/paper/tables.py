@@ -7,11 +7,13 @@ have 100,000 rows.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 
 from portal.paper.breaking import fitted
 from portal.paper.fonts import Family, family
-from portal.paper.sheet import BLACK, GREY, HAIR, Colour, Sheet
+from portal.paper.sheet import BLACK, GREY, HAIR, Colour, Sheet, rgb
 from portal.paper.tags import Node
 
 
@@ -74,7 +76,8 @@ class Table:
     before: float = 0.0
     after: float = 0.0
     keep: bool = False
-    _laid: list[list[list[str]]] = field(default_factory=list)
+    _laid: dict[int, list[list[str]]] = field(default_factory=dict)
+    """The lines of each cell, by row; not of rows whose cells are plain texts that fit, as most do."""
     _heights: list[float] = field(default_factory=list)
     _owner: list[int] = field(default_factory=list)
     _heads: dict[Column, list[str]] = field(default_factory=dict)
@@ -85,21 +88,33 @@ class Table:
     def measure(self, width: float) -> list[float]:
         """Heights of the rows; the first includes the head. Wraps every cell once."""
         del width  # the columns have their own
-        self._laid, self._heights, self._owner = [], [], []
-        owner = -1
+        self._laid, self._heights, self._owner = {}, [], []
+        look, owner = self.look, -1
+        rooms = [(column.width - look.gutter) * 1000 / look.size for column in self.columns]
+        single = look.leading + look.pad * 2
         for number, row in enumerate(self.rows):
             if isinstance(row, Group):
                 owner = number
-                laid = [self._wrap(row.title, self._span() - self._note_width(row), self._style(row))]
+                title = self._wrap(row.title, self._span() - self._note_width(row), self._style(row))
+                self._laid[number] = [title]
+                self._heights.append(len(title) * look.leading + look.pad * 2 + look.pad * 2)
+            elif self._fits(row, rooms):
+                self._heights.append(single)
             else:
                 laid = [self._cell(cell, column) for cell, column in zip(row, self.columns, strict=True)]
-            self._laid.append(laid)
-            extra = self.look.pad * 2 if isinstance(row, Group) else 0.0
-            self._heights.append(max(map(len, laid)) * self.look.leading + self.look.pad * 2 + extra)
+                self._laid[number] = laid
+                self._heights.append(max(map(len, laid)) * look.leading + look.pad * 2)
             self._owner.append(owner)
         if not self._heights:
             return []
         return [self._heights[0] + self._head_height(), *self._heights[1:]]
+
+    def _fits(self, row: Row, rooms: Sequence[float]) -> bool:
+        width = self.look.style.width
+        for cell, room in zip(row, rooms, strict=True):
+            if not isinstance(cell, str) or "\n" in cell or width(cell) > room:
+                return False
+        return True
 
     def text(self, start: int) -> str:
         """The longest cell of a row."""
@@ -241,17 +256,32 @@ class Table:
         return top - look.pad - line * look.leading - (look.leading + look.size * 0.68) / 2
 
     def _draw_rows(self, sheet: Sheet, x: float, y: float, rows: range) -> None:
+        pen, begun = sheet.ink.pen(self.look.style, self.look.size), self._beginnings(x)
         for number in rows:
-            row, laid = self.rows[number], self._laid[number]
+            row = self.rows[number]
             node = self._node.add("TR") if self._node else None
-            if not isinstance(row, Group):
+            if isinstance(row, Group):
+                head = node and node.add("TH", scope="Row", columns=len(self.columns))
+                with sheet.marked(head) if head else nullcontext():
+                    self._draw_group(sheet, x, y, self._laid[number][0], row)
+            elif node or not begun or number in self._laid:
+                laid = self._laid.get(number) or [[str(cell)] for cell in row]
                 self._draw_row(sheet, x, y, row, laid, node)
-            elif node is None:
-                self._draw_group(sheet, x, y, laid[0], row)
-            else:
-                with sheet.marked(node.add("TH", scope="Row", columns=len(self.columns))):
-                    self._draw_group(sheet, x, y, laid[0], row)
+            else:  # nearly every row of a long table: what `_draw_row` writes, without its questions
+                place = f"{self._baseline(y, 0):.2f}"
+                for before, cell in zip(begun, row, strict=True):
+                    sheet.put(f"{before} {place} Tm{pen(str(cell))} ET")
             y -= self._heights[number]
+
+    def _beginnings(self, x: float) -> list[str]:
+        """The operators that each column's cells begin with; none if that depends on the cell."""
+        begun = []
+        for column in self.columns:
+            if column.align != "left":
+                return []
+            begun.append(f"{rgb(column.colour)} rg BT 1 0 0 1 {x:.2f}")
+            x += column.width
+        return begun
 
     def _draw_row(
         self, sheet: Sheet, x: float, y: float, row: Row, laid: list[list[str]], node: Node | None
@@ -260,13 +290,12 @@ class Table:
         for column, cell, lines in zip(self.columns, row, laid, strict=True):
             _, style = self._read(cell)
             at = self._edge(x, column)
-            operators = []
+            pen, operators = sheet.ink.pen(style, look.size), []
             for number, line in enumerate(lines):
                 place = self._baseline(y, number)
                 left = at if column.align == "left" else at - style.width(line) * look.size / 1000
-                operators.append(sheet.ink.quick(left, place, line, look.size, style))
-            colour = f"{column.colour[0]:g} {column.colour[1]:g} {column.colour[2]:g} rg"
-            body = f"{colour} BT {' '.join(operators)} ET"
+                operators.append(f"1 0 0 1 {left:.2f} {place:.2f} Tm{pen(line)}")
+            body = f"{rgb(column.colour)} rg BT {' '.join(operators)} ET"
             if node is None:
                 sheet.put(body)
             else:
@@ -287,6 +316,6 @@ class Table:
             )
 
 
+@lru_cache(1024)  # the rules of one page stand where those of another do
 def _line(x0: float, y: float, x1: float, weight: float, colour: Colour) -> str:
-    rgb = f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
-    return f"{rgb} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S"
+    return f"{rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S"

@@ -32,6 +32,7 @@ def document_digest(pdf):
             {"languages": ("ja",), "edition": "public", "rehearsal": True},
             "1a491e366a427ddf76b1dc0eb391e66a9a0215dee6e6fc3ffafb24dc4b80f34b",
         ),
+        ({"each": 30}, "650812a2e88e34cb537818965a73e7effc0645d78568bd634c609c03962de799"),  # a long table
     ],
 )
 def test_a_letter_is_the_document_it_was(options, digest):
