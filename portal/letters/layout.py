@@ -39,10 +39,10 @@ def letter_pdf(projection: Mapping[str, Any], schedule_csv: bytes, pictures: Ite
     if projection["layout"] not in range(OLDEST, LAYOUT + 1):
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
     letter = Printed(projection, {one.digest: one for one in pictures})
-    works = read_schedule(schedule_csv)
     sheet = Sheet(_about(letter), letter.size)
-    pages = paginate(_blocks(letter, works), letter.frame)
+    pages = paginate(_blocks(letter, read_schedule(schedule_csv)), letter.frame)
     draw(sheet, pages, letter.frame, Furniture(letter))
+    del pages  # the rows make room for the file
     for attachment in _attachments(letter, schedule_csv):
         sheet.attach(attachment)
     return sheet.finish()

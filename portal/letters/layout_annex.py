@@ -83,6 +83,7 @@ def _table(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
         if width
     ]
     rows: list[Row | Group] = []
+    kinds = {name: kind(name, letter.main) for name in {work.kind for work in works}}
     foreign = _with_own_forms(letter)
     for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owned)
@@ -90,7 +91,7 @@ def _table(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
         own = spoken.pop() if len(spoken) == 1 else ""
         names = [name_in(foreign[name]["names"], own) for name in english] if own else japanese
         rows.append(Group(_owners(letter, english, names), _count(letter, len(group)), own))
-        rows += [_row(letter, work, own, identified=identified) for work in group]
+        rows += [_row(work, kinds[work.kind], own, identified=identified) for work in group]
     return Table(columns, rows, _look(letter, "cells" if len(works) <= _TAGGED_ROWS else "page"))
 
 
@@ -111,13 +112,15 @@ def _count(letter: Printed, n: int) -> str:
     return both(key, letter.languages, " / ", n=counted(n))
 
 
-def _row(letter: Printed, work: ScheduleRow, own: str, *, identified: bool) -> Row:
-    """A work; its title is in its owner's *own* language, unless it is given as the Japanese one."""
-    others = dict.fromkeys(title for title in (work.title_ja, work.title_en) if title and title != work.title)
+def _row(work: ScheduleRow, what: str, own: str, *, identified: bool) -> Row:
+    """A work and *what* it is; its title is in its owner's *own* language, unless it is the Japanese one."""
+    japanese = "" if work.title_ja == work.title else work.title_ja
+    english = "" if work.title_en in {work.title, work.title_ja} else work.title_en
+    others = f"{japanese} / {english}" if japanese and english else japanese or english
     year = "" if work.year is None else str(work.year)
     title = Cell(work.title, own) if own and work.title != work.title_ja else work.title
-    row: Row = [str(work.number), title, " / ".join(others), kind(work.kind, letter.main), year]
-    return [*row, BETWEEN.join(work.identifiers)] if identified else row
+    row = (str(work.number), title, others, what, year)
+    return (*row, BETWEEN.join(work.identifiers)) if identified else row
 
 
 def exhibits(letter: Printed, *, after_schedule: bool) -> Iterator[Block | NewPage]:

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import csv
 import io
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
 from datetime import datetime
-from typing import Final
+from functools import cache
+from typing import Final, NamedTuple
 
 from portal.sheets.writing import workbook
 
@@ -24,8 +24,7 @@ BETWEEN: Final = " | "
 """Between several owners, and between several identifiers, of one work."""
 
 
-@dataclass(frozen=True)
-class ScheduleRow:
+class ScheduleRow(NamedTuple):
     """One work as listed; ``number`` from 1, ``owners_…`` in the same order in both."""
 
     number: int
@@ -69,25 +68,30 @@ def schedule_workbook(data: bytes, made_at: datetime) -> bytes:
 
 def read_schedule(data: bytes) -> tuple[ScheduleRow, ...]:
     """The rows of a file made by `write_schedule`. Raises `ValueError` for any other."""
+    lines = csv.reader(io.TextIOWrapper(io.BytesIO(data), encoding="utf-8", newline=""), strict=True)
     try:
-        lines = list(csv.reader(io.StringIO(data.decode(), newline=""), strict=True))
+        if tuple(next(lines, ())) != COLUMNS:
+            raise ValueError("the schedule has other columns")
+        return tuple(_rows(lines))
     except csv.Error as error:
         raise ValueError(str(error)) from error
-    if not lines or tuple(lines[0]) != COLUMNS:
-        raise ValueError("the schedule has other columns")
-    if any(len(line) != len(COLUMNS) for line in lines):
-        raise ValueError("a row of the schedule has too few or too many columns")
-    return tuple(
-        ScheduleRow(
-            number=int(number),
-            owners_en=tuple(owners_en.split(BETWEEN)),
-            owners_ja=tuple(owners_ja.split(BETWEEN)),
-            title=title,
-            title_ja=title_ja,
-            title_en=title_en,
-            kind=kind,
-            year=int(year) if year else None,
-            identifiers=tuple(identifiers.split(BETWEEN)) if identifiers else (),
+
+
+def _rows(lines: Iterable[list[str]]) -> Iterator[ScheduleRow]:
+    """What comes again and again is kept once: there may be 100,000 rows of a few owners, kinds and years."""
+    owners, kinds, years = cache(lambda names: tuple(names.split(BETWEEN))), cache(str), cache(int)
+    for line in lines:
+        if len(line) != len(COLUMNS):
+            raise ValueError("a row of the schedule has too few or too many columns")
+        number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers = line
+        yield ScheduleRow(
+            int(number),
+            owners(owners_en),
+            owners(owners_ja),
+            title,
+            title if title_ja == title else title_ja,
+            title if title_en == title else title_en,
+            kinds(kind),
+            years(year) if year else None,
+            tuple(identifiers.split(BETWEEN)) if identifiers else (),
         )
-        for number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers in lines[1:]
-    )
