@@ -23,7 +23,7 @@ from asn1crypto import keys as asn1_keys
 from asn1crypto import x509 as asn1_x509
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
 from cryptography.x509.oid import NameOID
 from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
@@ -186,6 +186,20 @@ def load_sealer(p12: Path, passphrase: str) -> Sealer:
     return Sealer(certificate, chain, _signer(bundle.key, certificate, chain), partial(_require, p12))
 
 
+class _OpenSigner(SimpleSigner):
+    """Signs with the RSA key that was proved sound when its file was opened.
+
+    pyHanko would read and prove it anew, twice for each seal, which takes far longer than the rest.
+    """
+
+    key: Any
+
+    def sign_raw(self, data: bytes, digest_algorithm: str) -> bytes:
+        if self.get_signature_mechanism_for_digest(digest_algorithm)["algorithm"].native != "sha256_rsa":
+            return super().sign_raw(data, digest_algorithm)
+        return bytes(self.key.sign(data, padding.PKCS1v15(), hashes.SHA256()))
+
+
 def _signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigner:
     """What pyHanko signs with. It could open the file itself: a second time, as long as the first."""
     plain = key.private_bytes(
@@ -193,11 +207,13 @@ def _signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigne
     )
     store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # pyHanko is half typed
     store.register_multiple(asn1_x509.Certificate.load(one) for one in chain)
-    return SimpleSigner(
+    signer = _OpenSigner(
         signing_cert=asn1_x509.Certificate.load(certificate),
         signing_key=asn1_keys.PrivateKeyInfo.load(plain),
         cert_registry=store,
     )
+    signer.key = key
+    return signer
 
 
 def _require(p12: Path) -> None:

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 from cryptography import x509
+from pyhanko.sign.signers import SimpleSigner
 
 from portal.letters.seal import BadSealKey, load_sealer, make_self_made_ca
 from tests.letters.seal_examples import (
@@ -77,3 +78,11 @@ def test_pdfsig_says_valid_and_total(tmp_path):
     assert "Signature is Valid" in done.stdout
     assert "Total document signed" in done.stdout
     assert "Signature #2" not in done.stdout
+
+
+def test_the_open_key_signs_as_pyhanko_does_and_is_not_read_again(monkeypatch):
+    own = sealer().signer
+    assert own.sign_raw(b"letter", "sha384") == SimpleSigner.sign_raw(own, b"letter", "sha384")
+    expected = SimpleSigner.sign_raw(own, b"letter", "sha256")
+    monkeypatch.delattr(SimpleSigner, "sign_raw")
+    assert own.sign_raw(b"letter", "sha256") == expected
