@@ -25,6 +25,7 @@ from portal.letters import service
 from portal.letters.house import House
 from portal.letters.service import RegisterEntry
 from portal.letters.verification import (
+    SECONDS,
     Verdict,
     check_register,
     step_title,
@@ -39,6 +40,8 @@ MAX_UPLOAD = 48 << 20
 """Bytes that a stranger may send to be checked."""
 PATIENCE = 2.0
 """Seconds that a check waits for the one before it."""
+UNKNOWN_SECONDS = 8
+"""Processor time for a file that the register does not know: it is no letter, and the steps only say why."""
 _one_check = threading.BoundedSemaphore(1)
 
 
@@ -159,9 +162,10 @@ def check_upload(data: bytes, *, house: House) -> Checked:
     from portal.kernel.digest import digest_bytes
 
     digest = digest_bytes(data)
-    known = check_register(digest, _register)
+    entry = _register(digest)
+    known = check_register(digest, lambda _digest: entry)
     if known is not None:
-        return Checked(known, _register(digest))
+        return Checked(known, entry)
     if not _one_check.acquire(timeout=PATIENCE):
         raise Busy
     try:
@@ -208,6 +212,7 @@ def check_file(
         log_vkey=vkey or (entry.projection["log"]["vkey"] if entry else house.log_key.vkey),
         proof_text=proof or (_proof(entry.issue_id) if entry else None),
         register=_register,
+        seconds=SECONDS if entry else UNKNOWN_SECONDS,
     )
     return Checked(verdict, entry)
 

@@ -375,10 +375,12 @@ def archived_subject(issue_id: str, number: int) -> str:
 
 
 def _register_entry(session: Session, row: Issue, found: Edition) -> RegisterEntry:
+    after = since.sequel_of(session, row, found.edition)
+    withdrawn = of_edition(session, row, found.edition) if after.gone else Withdrawn()
     return RegisterEntry(
         row.id, row.reference, found.edition, row.state.value, row.end_reason, found.projection,
-        found.projection["date"], row.published_at is not None, of_edition(session, row, found.edition),
-        successor=row.successor, sequel=since.sequel_of(session, row, found.edition),
+        found.projection["date"], row.published_at is not None, withdrawn,
+        successor=row.successor, sequel=after,
     )  # fmt: skip
 
 

@@ -34,10 +34,12 @@ from portal.letters.verification_verdict import (
 )
 
 __all__ = [
-    "MAX_BYTES", "Finding", "Outcome", "Registered", "Step", "StepName", "Verdict", "answer",
+    "MAX_BYTES", "SECONDS", "Finding", "Outcome", "Registered", "Step", "StepName", "Verdict", "answer",
     "check_register", "step_title", "verify_bytes", "verify_in_subprocess",
 ]  # fmt: skip
 
+SECONDS: Final = 20
+"""Processor time for checking a file that may be a letter."""
 _ROOT: Final = Path(__file__).resolve().parents[2]
 _LETTER_PDF: Final = "portal.letters.layout:letter_pdf"
 
@@ -101,7 +103,7 @@ def verify_in_subprocess(
     log_vkey: str | None,
     proof_text: str | None,
     register: Register | None = None,
-    seconds: int = 20,
+    seconds: int = SECONDS,
     megabytes: int = 512,
     render: str = _LETTER_PDF,
 ) -> Verdict:

@@ -1,0 +1,21 @@
+"""What checking a file may cost."""
+
+import sqlalchemy as sa
+
+from portal.letters import checking
+from tests.letters.test_superseding import issued
+from tests.letters.world import open_test_house
+
+
+def test_a_letter_takes_five_queries_and_another_file_less_time(sqlite_database, lite, tmp_path, monkeypatch):
+    house, asked, given = open_test_house(tmp_path / "house"), [], []
+    data = house.files.get(issued(lite, house, 1).editions[0].file_digest)
+    sa.event.listen(sqlite_database.read, "before_cursor_execute", lambda *call: asked.append(call[2]))
+    assert checking.check_upload(data, house=house).genuine
+    assert 0 < sum(one.startswith("SELECT") for one in asked) <= 5
+
+    monkeypatch.setattr(checking, "verify_in_subprocess", lambda _path, **how: given.append(how["seconds"]))
+    (tmp_path / "letter").write_bytes(data)
+    checking.check_file(tmp_path / "letter", house=house)
+    checking.check_upload(data + b" ", house=house)
+    assert given == [20, 8]
