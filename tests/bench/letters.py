@@ -1,0 +1,205 @@
+"""From record to PDF, against typst setting the same words in the same faces and columns (``letters.typ``)."""
+
+import gzip
+import io
+import json
+import shutil
+import subprocess
+import sys
+import zlib
+from collections.abc import Iterator
+from operator import call
+from pathlib import Path
+from typing import Any
+
+from pyhanko.pdf_utils.reader import PdfFileReader
+
+from portal.kernel.digest import canonical
+from portal.letters import layout
+from portal.letters.layout_frame import Printed
+from portal.letters.layout_words import western
+from portal.letters.schedule import read_schedule
+from portal.paper import tables
+from portal.paper.flow import Drawing, NewPage, Text
+from portal.paper.glyphs import FACES
+from portal.paper.sheet import Sheet
+from tests.bench import letters_alone
+from tests.bench.measuring import Attempts, Row, in_turn, seconds
+from tests.letters.specimens import named
+from tests.paper.examples import projection, table
+
+ROOT = Path(__file__).resolve().parents[2]
+MEMBERS = named(36)
+
+
+def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
+    """The letter alone, then with long schedules. *folder* is empty; a *trial* only shows that it runs."""
+    furnish(folder)
+    yield from _short(folder, trial=trial)
+    yield from _long(folder, trial=trial)
+
+
+def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
+    times = 1 if trial else 15
+    letters = [prepared(folder, 0, number) for number in range(times + 1)]
+    own = map(call, [letters_alone.ours(one) for one in letters])
+    other = map(call, [letters_alone.typst(one) for one in letters])
+    ours, typst = in_turn(lambda: next(own), lambda: next(other), times=times, warm=not trial)
+    yield Row(
+        "letter of 36 members, warm worker", ours, 0.5, "typst", typst, limit="A short letter against typst"
+    )
+    first = letters[0]
+    ours, typst = in_turn(
+        lambda: _alone("ours", first), lambda: _alone("typst", first), times=min(times, 7), warm=not trial
+    )
+    _check(first, 0)
+    yield Row("letter of 36 members, cold process", ours, 5, "typst", typst)
+
+
+def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
+    few, many, times = (4, 40, 1) if trial else (10_000, 100_000, 3)
+    before = [] if trial else [prepared(folder, 36, 1)]  # by which the fonts are loaded
+    long, longest = prepared(folder, few), prepared(folder, many)
+    rounds = [
+        (*_alone("ours", *before, longest), *_alone("ours", *before, long), _floor(long),
+         _alone("typst", *before, long)[0])
+        for _ in range(times)
+    ]  # fmt: skip
+    units = ("s", "MB", "s", "MB", "s", "s")
+    large, large_memory, ours, memory, floor, typst = map(Attempts, zip(*rounds, strict=True), units)
+    _check(long, few)
+    work = f"letter with {few:,} rows"
+    yield Row(work, ours, 0.3, "typst", typst)
+    yield Row(work, ours, 6, "compressing its pages", floor, limit="A schedule against zlib")
+    work, against = f"letter with {many:,} rows", f"with {few:,} rows"
+    yield Row(f"{work}, time", large, 11, against, ours)
+    yield Row(f"{work}, memory", large_memory, 2, against, memory)
+    once, _ = _alone("typst", *before, longest)  # it takes a minute, and gigabytes
+    _check(longest, many)
+    yield Row(work, Attempts([large.middle]), 0.12, "typst", Attempts([once]))
+
+
+def _alone(who: str, *letters: Path) -> tuple[float, ...]:
+    """Seconds for the last of the letters, and MB, in a new process."""
+    command = [sys.executable, "-m", letters_alone.__name__, who, *letters]
+    return tuple(map(float, subprocess.check_output(command, cwd=ROOT).split()))
+
+
+def _floor(letter: Path) -> float:
+    """Seconds in which zlib packs what the pages of our PDF are made of."""
+    streams = _streams(letter)
+    return seconds(lambda: [zlib.compress(one) for one in streams])
+
+
+def _streams(letter: Path) -> list[bytes]:
+    pages = PdfFileReader(io.BytesIO((letter / "ours.pdf").read_bytes())).root["/Pages"]["/Kids"]
+    return [page.get_object()["/Contents"].data for page in pages]
+
+
+def pages_in(pdf: bytes) -> int:
+    return int(PdfFileReader(io.BytesIO(pdf)).root["/Pages"]["/Count"])
+
+
+def _check(letter: Path, count: int) -> None:
+    """Ours has a year for every work, and typst needs about as many pages."""
+    streams = _streams(letter)
+    assert sum(one.count(b"0 0 0 rg BT 1 0 0 1 491.39 ") for one in streams) == count  # where that column is
+    other = pages_in((letter / "typst.pdf").read_bytes())
+    assert abs(other - len(streams)) <= 1 + len(streams) / 10, (other, len(streams))
+
+
+# --- the letters ----------------------------------------------------------------------------------
+
+
+def example(count: int, number: int = 0) -> tuple[dict[str, Any], bytes]:
+    """Record and schedule of a letter of 36 members in English and Japanese, with *count* works.
+
+    Each *number* has a reference and paragraphs of its own, as the letters of a worker have: typst would
+    answer the same document from its memory.
+    """
+    schedule = table([_work(n, MEMBERS[n * len(MEMBERS) // count]) for n in range(count)])
+    record = projection(members=MEMBERS, schedule=schedule)
+    record["schedule"] |= {"works": count, "rows": count}
+    record["reference"] = f"FCA-2026-{number + 1:04}"
+    record["verify_url"] = f"https://letters.fca.example/verify/{record['reference']}"
+    for sections in record["sections"].values():
+        for block in (block for section in sections for block in section["blocks"]):
+            block["text"] = block["text"][number:] + block["text"][:number]
+    return record, schedule
+
+
+def _work(n: int, owner: tuple[str, str, str]) -> list[str]:
+    """No title comes twice, every tenth needs two lines, and rows are alike however many there are."""
+    japanese, english, _ = owner
+    title = f"硝子の港 第{n:05}話 〜{japanese[-2:]}の灯〜"
+    other = f"Harbour of Glass {n:05}: {'' if n % 10 else 'The Seven Last Lanterns of '}{english.split()[0]}"
+    kind = ("tv", "film", "game")[n % 3]
+    return [str(n + 1), english, japanese, title, title, other, kind, str(1990 + n % 37), ""]
+
+
+def furnish(folder: Path) -> None:
+    """Puts typst's source there, and the portal's faces unpacked."""
+    shutil.copy(Path(__file__).with_suffix(".typ"), folder)
+    (folder / "fonts").mkdir()
+    for packed in (*FACES.glob("Source*.gz"), *FACES.glob("*JP-*.gz")):
+        (folder / "fonts" / packed.stem).write_bytes(gzip.decompress(packed.read_bytes()))
+
+
+def prepared(root: Path, count: int, number: int = 0) -> Path:
+    """A folder with what each typesetter is given of an `example`."""
+    record, schedule = example(count, number)
+    letter = Printed(record)
+    about = layout._about(letter)
+    blocks = {
+        "title": about.title,
+        "head": f"{letter.reference}   {about.author}",
+        "day": western(letter.day, letter.main),
+        "edition": letter.edition,
+        "blocks": [_told(block, letter) for block in layout._blocks(letter, read_schedule(schedule))],
+    }
+    folder = root / f"letter-{count}-{number}"
+    folder.mkdir()
+    (folder / "record.json").write_bytes(canonical(record))
+    (folder / "schedule.csv").write_bytes(schedule)
+    (folder / "blocks.json").write_bytes(json.dumps(blocks, ensure_ascii=False).encode())
+    return folder
+
+
+def _told(block: Any, letter: Printed) -> dict[str, Any]:
+    """One of the portal's blocks, before it is measured, as ``letters.typ`` reads it."""
+    if isinstance(block, NewPage):
+        return {"kind": "page"}
+    told = {"before": block.before, "after": block.after, "keep": block.keep}
+    if isinstance(block, Drawing):
+        sheet = _Noting(layout._about(letter))
+        block.paint(sheet, 0, 0)
+        return told | {"kind": "placed", "height": block.height, "lines": sheet.lines}
+    look = block if isinstance(block, Text) else block.look
+    told |= {"style": look.style.style, "language": look.style.language}
+    told |= {"size": look.size, "leading": look.leading}
+    if isinstance(block, Text):
+        text = f"{block.label} {block.text}".lstrip()
+        return told | {"kind": "words", "text": text, "tag": block.tag, "justify": block.justify}
+    return told | {
+        "kind": "rows",
+        "pad": look.pad,
+        "gutter": look.gutter,
+        "widths": [column.width for column in block.columns],
+        "heads": [column.head for column in block.columns],
+        "rows": [
+            {"title": row.title, "note": row.note}
+            if isinstance(row, tables.Group)
+            else [getattr(cell, "text", cell) for cell in row]
+            for row in block.rows
+        ],
+    }
+
+
+class _Noting(Sheet):
+    """Notes the words of a block that draws itself, such as the letterhead."""
+
+    lines: tuple[dict[str, Any], ...] = ()
+
+    def words(self, x, y, text, size, *, style, align="left", colour=None):
+        left = x - style.width(text) * size / 1000 if align == "right" else x
+        self.lines += ({"x": left, "y": y, "text": text, "size": size, "style": style.style},)
