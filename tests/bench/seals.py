@@ -1,0 +1,158 @@
+"""Sealing a letter, and checking an upload: one that the register knows, and hostile ones."""
+
+import io
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+from flask import Flask
+from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
+from pyhanko.sign.signers import PdfSignatureMetadata, SimpleSigner, sign_pdf
+
+from portal import db
+from portal.app import create_app
+from portal.config import Settings
+from portal.kernel.digest import digest_bytes
+from portal.letters import checking
+from portal.letters.house import House
+from portal.letters.layout import letter_pdf
+from portal.letters.seal import seal_pdf
+from portal.letters.verification_signature import Pinned, check, find
+from tests.bench.letters import ROOT, example, pages_in
+from tests.bench.measuring import Attempts, Row, in_turn
+from tests.letters.seal_examples import stand_in_pdf
+from tests.letters.test_hostile_upload import MEASURE, deep
+from tests.whole.rows import insert
+from tests.whole.small import submit
+
+WORKS = (850, 82_700)
+"""So many make letters of about 30 and 2,000 pages."""
+TOO_MANY = 250_000
+"""So many cannot be set in the time that a stranger's file is given."""
+
+
+def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
+    """With a portal of its own in *folder*, which is empty. A *trial* only shows that it runs."""
+    url = f"sqlite:///{folder / 'rensho.db'}"
+    app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40))
+    database, house = db.current(), app.extensions["rensho-house"]
+    try:
+        with database.write.begin() as connection:
+            db.Base.metadata.create_all(connection)
+        for count in (1,) if trial else WORKS:
+            record, schedule = _letter(count, house)
+            pdf = letter_pdf(record, schedule)
+            sealed = _sealed(pdf, house)
+            check(sealed, find(sealed)[0], Pinned.parse(house.sealer.pem()))
+            yield _sealing(pdf, house, trial=trial)
+            yield _known(sealed, record, house, trial=trial)
+        files = [sealed + b"\n% one line more\n"]  # all its pages are made again before it is refused
+        if not trial:
+            files += [deep(), _sealed(stand_in_pdf(*_letter(TOO_MANY, house)), house)]
+        yield from _hostile(files, app, house)
+    finally:
+        db.use(None)
+        database.dispose()
+
+
+def _letter(count: int, house: House) -> tuple[dict[str, Any], bytes]:
+    record, schedule = example(count)
+    record["seal"] |= house.seal_facts()
+    return record, schedule
+
+
+def _sealed(pdf: bytes, house: House) -> bytes:
+    return seal_pdf(pdf, house.sealer, reason="Issued", at=datetime.now(UTC))
+
+
+def _sealing(pdf: bytes, house: House, *, trial: bool) -> Row:
+    own = house.sealer.signer
+    signer = SimpleSigner(own.signing_cert, own.signing_key, own.cert_registry)
+    metadata = PdfSignatureMetadata(field_name="Seal", md_algorithm="sha256")
+    ours, plain = in_turn(
+        lambda: _sealed(pdf, house),
+        lambda: sign_pdf(IncrementalPdfFileWriter(io.BytesIO(pdf)), metadata, signer),
+        times=1 if trial else 5,
+        warm=not trial,
+    )
+    return Row(f"seal, {pages_in(pdf):,} pages", ours, 1.1, "pyHanko’s plain call", plain)
+
+
+def _known(sealed: bytes, record: dict[str, Any], house: House, *, trial: bool) -> Row:
+    """From the file on the disk to the verdict, with all that the register tells of the letter."""
+    path = house.settings.data_dir / "known.pdf"
+    path.write_bytes(sealed)
+
+    def register(session, _act) -> None:
+        issue = insert(session, "letter_issue", state="sealed")
+        insert(
+            session, "letter_edition", issue_id=issue["id"], edition="addressee", projection=record,
+            file_digest=digest_bytes(sealed),
+        )  # fmt: skip
+
+    def verify() -> None:
+        assert checking.check_upload(path.read_bytes(), house=house).genuine
+
+    db.run(register, checking.system_act_now())
+    summing = partial(subprocess.check_output, ["sha256sum", path])
+    ours, summed = in_turn(verify, summing, times=1 if trial else 15)
+    return Row(f"verify a known letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
+
+
+def _hostile(files: list[bytes], app: Flask, house: House) -> Iterator[Row]:
+    """Each file is sent to ``/verify``, while another thread of the same process is asked for pages."""
+    reader = app.test_client()
+
+    def page() -> None:
+        assert reader.get("/verify").status_code == 200
+
+    def upload(data: bytes) -> None:
+        answer = submit(app.test_client(), "/verify", file=(io.BytesIO(data), "letter.pdf"))
+        assert "never registered a file with these bytes" in answer.text
+
+    page()
+    waited, calm, meanwhile = [], [], []
+    with ThreadPoolExecutor(1) as stranger:
+        for data in files:
+            calm.append(_usual(page, until=stranger.submit(time.sleep, 0.5).done))
+            sent = stranger.submit(_timed, partial(upload, data))
+            meanwhile.append(_usual(page, until=sent.done))
+            waited.append(sent.result())
+    work = "verify a hostile file, the worst of them"
+    yield Row(f"{work}, time", Attempts([max(waited)]), 10)
+    yield Row(f"{work}, memory", Attempts([max(_megabytes(data, house) for data in files)], "MB"), 512)
+    yield Row("a page while a hostile file is checked", Attempts(meanwhile), 1.5, "before", Attempts(calm))
+
+
+def _timed(work: Callable[[], None]) -> float:
+    """Seconds. `measuring.seconds` would collect the garbage first, and hold up the other thread with it."""
+    begun = time.perf_counter()
+    work()
+    return time.perf_counter() - begun
+
+
+def _usual(page: Callable[[], None], *, until: Callable[[], bool]) -> float:
+    """The median seconds of a page that is asked for again and again."""
+    taken = [_timed(page)]
+    while not until():
+        time.sleep(0.02)
+        taken.append(_timed(page))
+    return median(taken)
+
+
+def _megabytes(data: bytes, house: House) -> float:
+    """The most that the checking process has; asked of a parent that is small and has no other child."""
+    file, pem = house.settings.data_dir / "hostile.pdf", house.settings.keys_dir / "seal.pem"
+    file.write_bytes(data)
+    limits = json.dumps({"seconds": checking.UNKNOWN_SECONDS})
+    found = json.loads(subprocess.check_output([sys.executable, "-c", MEASURE, file, pem, limits], cwd=ROOT))
+    assert not found["genuine"]
+    return found["megabytes"]
