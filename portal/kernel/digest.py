@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import hashlib
-from typing import Any
+import json
+from contextlib import suppress
+from typing import Any, Final
 
 import rfc8785
+
+_PLAIN: Final = json.JSONEncoder(ensure_ascii=False, sort_keys=True, separators=(",", ":"))
 
 
 def canonical(value: Any) -> bytes:
@@ -13,7 +17,24 @@ def canonical(value: Any) -> bytes:
 
     Raises `rfc8785.CanonicalizationError` for what JSON cannot hold (NaN, integers beyond 2**53-1).
     """
+    if _is_plain(value):
+        with suppress(UnicodeEncodeError):  # a lone surrogate, which is refused below
+            return _PLAIN.encode(value).encode()
     return rfc8785.dumps(value)
+
+
+def _is_plain(value: Any) -> bool:
+    """Whether the standard library, several times as quick, writes *value* as RFC 8785 does.
+
+    They differ in fractions (§3.2.2.3), and in the order of names beyond ASCII (§3.2.3).
+    """
+    kind = type(value)
+    if kind is dict:
+        names_are = all(type(name) is str and name.isascii() for name in value)
+        return names_are and all(map(_is_plain, value.values()))
+    if kind is list:
+        return all(map(_is_plain, value))
+    return kind is str or kind is bool or value is None or (kind is int and abs(value) < 2**53)
 
 
 def digest_of(value: Any) -> str:
