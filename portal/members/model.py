@@ -120,7 +120,7 @@ class Seat(Base):
     __tablename__ = "seat"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who")
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="who")
     member_id: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("member.id"), index=True, comment="for whom; null: for the association"
     )

@@ -202,7 +202,7 @@ class RollEntry(Base):
     __tablename__ = "roll_entry"
 
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), primary_key=True)
-    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True, index=True)
     kind: Mapped[str] = mapped_column(sa.String(16), comment="company or association")
     names: Mapped[Any] = mapped_column(Json, comment="as printed, by language")
     language: Mapped[str] = mapped_column(sa.String(35), comment="the language whose name comes first")
