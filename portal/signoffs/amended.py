@@ -85,7 +85,7 @@ def course(
     is told.
     """
     given: dict[str, Answer | None] = {}
-    counts: dict[str, bool] = {}
+    counting: set[str] = set()
     turns = [(at, "", None) for one in amendments for at in (one.at, one.object_until) if at <= until]
     points = []
     for at, member, answer in sorted([*acts, *turns], key=lambda one: one[0]):
@@ -94,6 +94,8 @@ def course(
             given[member] = answer
         for one in [member] if member else given:
             known = given[one]
-            counts[one] = known is not None and bearing(known, made, at) is Bearing.counts
-        points.append((at, sum(counts.values())))
+            counting.discard(one)
+            if known is not None and bearing(known, made, at) is Bearing.counts:
+                counting.add(one)
+        points.append((at, len(counting)))
     return tuple(points)

@@ -19,10 +19,13 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 from fractions import Fraction
+from functools import cached_property
+from itertools import chain
 
 from portal.kernel.categories import category_words
 from portal.kernel.sentence import Sentence, say, say_n
@@ -144,30 +147,36 @@ class _Count:
     roll: tuple[Voter, ...]
     votes: Mapping[str, Voice]
 
-    def voters(self, *voices: Voice) -> tuple[Voter, ...]:
-        return tuple(voter for voter in self.roll if self.votes.get(voter.member_id) in voices)
+    @cached_property
+    def _by_voice(self) -> Mapping[Voice | None, list[Voter]]:
+        found: dict[Voice | None, list[Voter]] = defaultdict(list)
+        for voter in self.roll:
+            found[self.votes.get(voter.member_id)].append(voter)
+        return found
 
-    @property
+    def voters(self, *voices: Voice | None) -> tuple[Voter, ...]:
+        return tuple(chain.from_iterable(self._by_voice[voice] for voice in voices))
+
+    @cached_property
     def approving(self) -> tuple[Voter, ...]:
         if self.rule["reservations"] == "hold":
             return self.voters(Voice.approve)
         return self.voters(Voice.approve, Voice.reserve)
 
-    @property
+    @cached_property
     def unanswered(self) -> tuple[Voter, ...]:
-        return tuple(voter for voter in self.roll if voter.member_id not in self.votes)
+        return self.voters(None)
 
-    @property
+    @cached_property
     def held(self) -> tuple[Voter, ...]:
         return self.voters(Voice.reserve) if self.rule["reservations"] == "hold" else ()
 
     def base(self, of: str) -> tuple[Voter, ...]:
-        voters = self.roll if of == "roll" else self.voters(*Voice)
-        if self.rule["abstentions"] == "ignored":
-            return tuple(voter for voter in voters if self.votes.get(voter.member_id) is not Voice.abstain)
-        return voters
+        ignored = Voice.abstain if self.rule["abstentions"] == "ignored" else None
+        answered = self.voters(*(voice for voice in Voice if voice is not ignored))
+        return answered + self.unanswered if of == "roll" else answered
 
-    @property
+    @cached_property
     def tally(self) -> Tally:
         return Tally(
             roll=len(self.roll),
@@ -178,7 +187,7 @@ class _Count:
             unanswered=len(self.unanswered),
         )
 
-    @property
+    @cached_property
     def declines(self) -> int:
         voices = (Voice.decline, Voice.abstain) if self.rule["abstentions"] == "against" else (Voice.decline,)
         return len(self.voters(*voices))
@@ -189,12 +198,7 @@ def evaluate(rule: Json, roll: Iterable[Voter], votes: Mapping[str, Voice]) -> V
 
     The order of the roll and of the votes plays no part; votes of others than the roll's are not counted.
     """
-    voters = tuple(roll)
-    count = _Count(
-        rule,
-        voters,
-        {voter.member_id: votes[voter.member_id] for voter in voters if voter.member_id in votes},
-    )
+    count = _Count(rule, tuple(roll), votes)
     whole = _judge(count, rule["condition"])
     flat = whole.parts if whole.kind == "all" else (whole,)
     return Verdict(whole.met, flat, count.tally)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, Final
 
 from portal.drafting.document import Document
 from portal.kernel.digest import digest_of
@@ -59,6 +59,13 @@ class ReservationView:
         return digest_of({"id": self.id, "text": self.text, "answer": self.answer})
 
 
+_VOICES: Final = {
+    Decision.approve: Voice.approve,
+    Decision.abstain: Voice.abstain,
+    Decision.decline: Voice.decline,
+}
+
+
 @dataclass(frozen=True)
 class SignoffView:
     """One act of a member. ``consents`` only with an approval; ``act`` is the whole evidence."""
@@ -88,11 +95,7 @@ class SignoffView:
         if self.decision is Decision.approve_with_reservation:
             lifted = self.reservation is not None and self.reservation.state is ReservationState.lifted
             return Voice.approve if lifted else Voice.reserve
-        return {
-            Decision.approve: Voice.approve,
-            Decision.abstain: Voice.abstain,
-            Decision.decline: Voice.decline,
-        }.get(self.decision)
+        return _VOICES.get(self.decision)
 
     @property
     def recorded(self) -> Mapping[str, Any] | None:
