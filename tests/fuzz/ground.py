@@ -60,6 +60,8 @@ class Ground:
         self.names = named_fields()
         self.queries = sorted(named_in_queries())
         self.tokens = self._tokens()
+        # Putting the world back undoes that a session was used: after half an hour all would be strangers.
+        self._file.execute("UPDATE session SET last_seen_at = '2199-01-01T00:00:00.000000Z'")
         self._mark()
         self._file.backup(self._copy)
         self._version = self._now()

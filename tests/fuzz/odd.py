@@ -134,7 +134,10 @@ def file(draw: Random, good: bytes) -> bytes:
     if kind == 4:
         return draw.choice((*_SMALL, table(draw).encode("utf-8", "surrogatepass")))
     if kind == 5:
-        return packed_again(draw, good) if zipfile.is_zipfile(io.BytesIO(good)) else damaged(draw, good)
+        try:
+            return packed_again(draw, good)
+        except Exception:  # no zip file, or one that an earlier change has damaged in any of many ways
+            return damaged(draw, good)
     if kind == 6:
         return draw.randbytes(draw.choice((1, 100, 70_000)))
     return table(draw).encode(draw.choice(("utf-8", "utf-16", "cp932", "utf-32", "utf-7")), "replace")

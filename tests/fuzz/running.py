@@ -11,7 +11,7 @@ import warnings
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any, Final
 from urllib.parse import unquote_to_bytes, urlsplit
@@ -153,12 +153,16 @@ class Question:
     whose: str
     draft: Draft
     asked: Asked
+    typed: bytes = b""
+    """What the form held whose effect this request looks at."""
 
     @property
     def everything(self) -> bytes:
         """All that the request holds: an answer may repeat it."""
-        return unquote_to_bytes(self.asked.target.replace("+", " ")) + unquote_to_bytes(
-            self.asked.body.replace(b"+", b" ")
+        return (
+            self.typed
+            + unquote_to_bytes(self.asked.target.replace("+", " "))
+            + unquote_to_bytes(self.asked.body.replace(b"+", b" "))
         )
 
     def __str__(self) -> str:
@@ -213,7 +217,7 @@ def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, 
             yield "header that cannot be sent", one.endpoint, f"{name}: {value!r}"
     if one.draft.headers.get("Authorization") == f"Bearer {ground.tokens[0]}":
         return  # a program that may read what the association's auditor may
-    if _succeeds(one.draft.method, answer) and _is_refused(ground, one):
+    if _succeeds(one.draft.method, answer) and _is_refused(ground, one) and not _is_idle(ground, one, answer):
         yield "bypass", one.endpoint, f"{answer.status}, where the table refuses"
     if one.persona not in STAFF_ALONE:
         for secret in ground.seen_of_others(answer.body, one.everything):
@@ -244,6 +248,15 @@ def _succeeds(method: str, answer: Answer) -> bool:
     return True
 
 
+def _is_idle(ground: Ground, one: Question, answer: Answer) -> bool:
+    """Whether a form that is not valid wrote nothing, and led on or showed a page that is theirs to see."""
+    if one.draft.method != "POST" or ground.was_changed():
+        return False
+    has_page = ground.match(one.asked.target, "GET") is not None
+    as_page = replace(one, draft=replace(one.draft, method="GET"))
+    return answer.status == 303 or (has_page and not _is_refused(ground, as_page))
+
+
 def _is_refused(ground: Ground, one: Question) -> bool:
     """Whether the table says that there is nothing to be had, for whoever asks, by this address and method."""
     method = "GET" if one.draft.method == "HEAD" else one.draft.method
@@ -251,6 +264,8 @@ def _is_refused(ground: Ground, one: Question) -> bool:
     line = ground.table.get((found[0], method)) if found else None
     if line is None:
         return False
+    if method == "GET" and set(line.cells["anonymous"].values()) == {"200"}:
+        return False  # for everybody, and so for who has just signed out
     cells = line.cells[one.persona]
     if one.draft.keeps_who:
         return _refuses(cells[one.whose], method, one.persona)
@@ -313,6 +328,7 @@ def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, s
             "own",
             draft,
             Asked("GET", address, headers, b""),
+            one.everything,
         )
         shown = send(ground, looked.asked, int(one.number.partition(":")[2]), errors)
         seen.note(shown, str(looked))

@@ -49,6 +49,8 @@ def found(
     ground.table = {one.key: one for one in running.walk.table()}
     ground.tokens, ground.secrets = ["good"], frozenset({"a" * 32})
     ground.match = lambda _target, _method: (endpoint, {})
+    wrote = more.pop("wrote", True)
+    ground.was_changed = lambda: wrote
     draft = Draft(method, "/x", [], headers=more.pop("headers", {}))
     question = running.Question("1:1", persona, endpoint, whose, draft, Asked(method, "/x", (), b""))
     answer = replace(running.Answer(status, (), body, 0.1), **more)
@@ -63,6 +65,9 @@ def found(
         ({"status": 200, "whose": "own"}, []),
         ({"status": 200, "whose": "own", "persona": "anonymous"}, ["bypass"]),
         ({"status": 303, "persona": "anonymous", "headers": {}}, []),
+        ({"status": 303, "method": "POST", "endpoint": "works.confirm"}, ["bypass"]),
+        ({"status": 303, "method": "POST", "endpoint": "works.confirm", "wrote": False}, []),
+        ({"status": 200, "method": "POST", "endpoint": "signoffs.sign", "wrote": False}, ["bypass"]),
         ({"status": 500, "whose": "own"}, ["status 500"]),
         ({"status": 404, "seconds": 2.1}, ["slow"]),
         ({"status": 404, "error": 'File "/x/portal/a.py", line 1, in b\nValueError: c'}, ["server error"]),
