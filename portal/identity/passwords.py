@@ -9,13 +9,12 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Iterable
-from functools import lru_cache
+from functools import cache, lru_cache
 from itertools import pairwise
 from typing import Final
 
 from argon2 import PasswordHasher
 from argon2.exceptions import InvalidHashError, VerificationError
-from zxcvbn.frequency_lists import FREQUENCY_LISTS
 
 from portal.kernel.sentence import Sentence, say
 
@@ -40,9 +39,6 @@ _COMMON: Final = (
 )
 COMMON: Final = frozenset(_COMMON.split())
 """Words that passwords are made of when nobody thinks: the common ones, and those of this place."""
-
-TAKEN: Final = frozenset(FREQUENCY_LISTS["passwords"])
-"""The 30,000 passwords found most often in what was stolen elsewhere, in small letters (zxcvbn's list)."""
 
 _LEET: Final = str.maketrans({"0": "o", "1": "l", "3": "e", "4": "a", "5": "s", "7": "t", "@": "a", "$": "s"})
 """How letters are commonly written as signs: p@ssw0rd."""
@@ -76,7 +72,7 @@ def problem(password: str, context: Iterable[str] = (), *, second_factor: bool =
         return say("A password has at most %(n)s characters.", n=LONGEST)
     if len(set(text.casefold())) < 5 or _is_run(text):
         return say("This password is a row of the same or neighbouring characters. Take another.")
-    if text.casefold() in TAKEN or not _is_more_than(text, context):
+    if text.casefold() in taken() or not _is_more_than(text, context):
         return say("This password is made of words that are tried first. Add something only you would say.")
     return None
 
@@ -143,3 +139,14 @@ def _nobody() -> str:
 def warm_up() -> None:
     """Make the hash of nobody now, so that the first unknown account takes no longer than the second."""
     _nobody()
+
+
+@cache
+def taken() -> frozenset[str]:
+    """The 30,000 passwords found most often in what was stolen elsewhere, in small letters (zxcvbn's list).
+
+    Loaded when a password is first chosen: its package takes 13 MB.
+    """
+    from zxcvbn.frequency_lists import FREQUENCY_LISTS
+
+    return frozenset(FREQUENCY_LISTS["passwords"])

@@ -45,8 +45,8 @@ def test_bad_ones_and_each_says_why(password):
 
 @pytest.mark.asvs("6.2.4", "6.2.12")
 def test_what_was_stolen_elsewhere_is_refused():
-    long_enough = [one for one in passwords.TAKEN if len(one) >= passwords.SHORTEST]
-    assert len(passwords.TAKEN) >= 3_000
+    long_enough = [one for one in passwords.taken() if len(one) >= passwords.SHORTEST]
+    assert len(passwords.taken()) >= 3_000
     assert len(long_enough) > 20
     assert [one for one in long_enough if passwords.problem(one) is None] == []
     assert passwords.problem(max(long_enough, key=len).upper()) is not None
