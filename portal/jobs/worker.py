@@ -153,7 +153,7 @@ class Worker:
             except (SQLAlchemyError, Refused, OSError):
                 trouble += 1
                 log.exception("the worker cannot work; trying again")
-                stop.wait(min(30.0, 2.0 ** min(trouble, 5)))
+                stop.wait(min(trouble, 5))  # no longer: letters and receipts wait for the next try
                 continue
             if not busy:
                 stop.wait(PAUSE)

@@ -67,6 +67,7 @@ def _environment(style: Style) -> jinja2.Environment:
         loader=jinja2.FileSystemLoader(TEMPLATES),
         extensions=["jinja2.ext.i18n"],
         undefined=jinja2.StrictUndefined,
+        auto_reload=False,
         keep_trailing_newline=True,
         trim_blocks=True,
         lstrip_blocks=True,
@@ -130,12 +131,13 @@ def _composed(due: _Due, at: datetime, mail: Mailer) -> EmailMessage:
     message["From"] = mail.sender
     message["To"] = Address(username=local, domain=domain)
     message["Subject"] = subject
-    message["Date"] = format_datetime(at)
+    # What is our own and ASCII is set as it is, not parsed and written again.
+    message.set_raw("Date", format_datetime(at))
     # Its own id: a second sending can be seen to be the same, and what comes back is found by it.
     message["Message-ID"] = f"<{due.id}@{mail.domain}>"
     if due.request_id:
-        message["X-Request-Id"] = due.request_id  # so that whoever has the mail finds the act in the log
-    message["Auto-Submitted"] = "auto-generated"  # RFC 3834: no holiday replies
+        message.set_raw("X-Request-Id", due.request_id)  # whoever has the mail finds the act in the log
+    message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: no holiday replies
     message.set_content(text, cte="base64" if not text.isascii() else None)
     message["Content-Language"] = due.language
     return message

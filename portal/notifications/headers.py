@@ -3,8 +3,20 @@
 from __future__ import annotations
 
 from email.header import Header
+from email.headerregistry import BaseHeader, HeaderRegistry
 from email.policy import SMTP, EmailPolicy
+from functools import lru_cache
 from typing import Any, Final
+
+
+class _Headers(HeaderRegistry):
+    """The standard library makes a new class for every header, and parses the same sender again and again."""
+
+    __getitem__ = lru_cache(maxsize=64)(HeaderRegistry.__getitem__)
+    _parsed = lru_cache(maxsize=256)(HeaderRegistry.__call__)
+
+    def __call__(self, name: str, value: Any) -> BaseHeader:
+        return self._parsed(name, value) if isinstance(value, str) else super().__call__(name, value)
 
 
 class _WholeSubjects(EmailPolicy):
@@ -30,7 +42,7 @@ class _WholeSubjects(EmailPolicy):
         return self.fold(name, value).encode("ascii")
 
 
-ASCII: Final = _WholeSubjects(linesep=SMTP.linesep)
+ASCII: Final = _WholeSubjects(header_factory=_Headers(), linesep=SMTP.linesep)
 """For addresses in ASCII."""
-UTF8: Final = _WholeSubjects(linesep=SMTP.linesep, utf8=True)
+UTF8: Final = _WholeSubjects(header_factory=_Headers(), linesep=SMTP.linesep, utf8=True)
 """For addresses with other characters; the mail server must know SMTPUTF8."""
