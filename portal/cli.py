@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import json
+import multiprocessing
 import os
 import shutil
 import signal
 import socket
-import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from contextvars import Context
 from datetime import UTC, datetime
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 from typing import Any, NoReturn, TypeVar
 from urllib.parse import urlsplit
@@ -159,7 +161,8 @@ def up(workers: int) -> None:
     port = urlsplit(settings.base_url).port or int(os.environ.get("PORT", "8000"))
     _require_free(port)
     _warn_of_the_seal()
-    db.migrate(db.current())
+    if not db.is_at_head(db.current()):
+        db.migrate(db.current())
     lines: list[str] = []
     if settings.demo:
         from portal.rehearsal import demo
@@ -178,7 +181,8 @@ def up(workers: int) -> None:
         for line in lines:
             click.echo(f"  {line}")
         sys.stdout.flush()
-        sys.exit(web.wait())
+        web.join()
+        sys.exit(web.exitcode)
     except KeyboardInterrupt:
         with suppress(OSError):  # the terminal may be gone
             click.echo()
@@ -223,14 +227,14 @@ def _stop_like_ctrl_c() -> None:
         signal.signal(number, interrupt)
 
 
-def _end(web: subprocess.Popen[bytes]) -> None:
+def _end(web: BaseProcess) -> None:
     """Let requests finish, but not for ever."""
-    if web.poll() is None:
-        web.terminate()
-    try:
-        web.wait(15)
-    except subprocess.TimeoutExpired:
-        os.killpg(web.pid, signal.SIGKILL)  # it was started as the leader of a session of its own
+    web.terminate()
+    until = time.monotonic() + 15
+    while web.is_alive() and time.monotonic() < until:  # join's own time-out does not survive an exec
+        time.sleep(0.02)
+    if web.is_alive() and web.pid is not None:
+        os.killpg(web.pid, signal.SIGKILL)  # it is the leader of a session of its own
 
 
 def _require_free(port: int) -> None:
@@ -252,10 +256,10 @@ def _require_free(port: int) -> None:
             sys.exit(1)
 
 
-def _start_web(settings: Settings, port: int, workers: int) -> subprocess.Popen[bytes]:
+def _start_web(settings: Settings, port: int, workers: int) -> BaseProcess:
     """Gunicorn on both loopback addresses: browsers take either for ``localhost``."""
-    command = [
-        *(sys.executable, "-m", "gunicorn", "--chdir", str(ROOT), "--log-level", "warning"),
+    words = [
+        *("--chdir", str(ROOT), "--log-level", "warning"),
         *("--workers", str(workers), "--worker-class", "gthread", "--threads", "4", "--no-control-socket"),
         # Browsers do not repeat a form that meets a connection closed just then; the default is 2 s.
         *("--keep-alive", "75"),
@@ -264,9 +268,26 @@ def _start_web(settings: Settings, port: int, workers: int) -> subprocess.Popen[
         *(("--bind", f"[::1]:{port}") if _has_ipv6(port) else ()),
         "wsgi:app",
     ]
-    environment = {**os.environ, "RENSHO_DATA": str(settings.data_dir)}
-    # A session of its own, so that Ctrl-C reaches it only through us, after the worker has stopped.
-    return subprocess.Popen(command, env=environment, start_new_session=True)  # noqa: S603 - our own command
+    db.current().dispose()  # no connection may be in two processes
+    web = multiprocessing.get_context("fork").Process(target=Context().run, args=(_serve, settings, words))
+    web.start()
+    return web
+
+
+def _serve(settings: Settings, words: list[str]) -> None:
+    """Become gunicorn, with the portal that is loaded already: loading it is most of a start.
+
+    Not so where something is open that does not survive a fork: a token (PKCS#11), the line to a bucket,
+    system libraries of macOS.
+    """
+    from gunicorn.app.wsgiapp import run
+
+    os.setsid()  # so that Ctrl-C reaches it only through us, after the worker has stopped
+    os.environ["RENSHO_DATA"] = str(settings.data_dir)
+    if sys.platform != "linux" or settings.seal_module or settings.files_at:
+        os.execv(sys.executable, [sys.executable, "-m", "gunicorn", *words])  # noqa: S606 - our own command
+    sys.argv = ["gunicorn", *words]
+    run()
 
 
 def _has_ipv6(port: int) -> bool:
@@ -280,13 +301,13 @@ def _has_ipv6(port: int) -> bool:
     return True
 
 
-def _wait_for(port: int, web: subprocess.Popen[bytes]) -> None:
+def _wait_for(port: int, web: BaseProcess) -> None:
     """Until the portal answers on this machine, whatever address people use to reach it."""
     from urllib.error import URLError
     from urllib.request import urlopen
 
     for _ in range(600):
-        if web.poll() is not None:
+        if not web.is_alive():
             _complain(say("The web server did not start; what it wrote above says why."))
             sys.exit(1)
         try:
