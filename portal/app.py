@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import importlib
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterable, Mapping
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
+from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from flask import Flask, g
 from flask_babel import lazy_gettext as _l
@@ -42,6 +43,7 @@ from portal.web import requests, responses, shell
 from portal.web.cookies import SessionCookie
 from portal.web.sent import SentRequest
 from portal.web.shell import Item
+from portal.web.templating import Templates
 
 ROOMS = (
     "identity",
@@ -78,6 +80,7 @@ def load_models() -> None:
 
 def _configure(app: Flask, settings: Settings) -> None:
     app.request_class = SentRequest
+    app.jinja_environment = Templates
     app.config.update(
         SECRET_KEY=settings.secret_key,
         # Oldest first, as itsdangerous wants them: it signs with the last and takes any.
@@ -208,6 +211,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     app.extensions["rensho-workers"] = partial(make_workers, house)
     app.extensions["rensho-make-worker"] = make_worker
     cli.init(app)
+    app.wsgi_app = partial(_in_one_reading, app.wsgi_app)  # type: ignore[method-assign]
     if settings.trusted_proxies:
         app.wsgi_app = ProxyFix(app.wsgi_app, x_for=settings.trusted_proxies, x_proto=1)  # type: ignore[method-assign]
     app.wsgi_app = WhiteNoise(  # type: ignore[method-assign]  # Flask's documented way to wrap itself
@@ -220,6 +224,12 @@ def create_app(settings: Settings | None = None) -> Flask:
     )
     app.wsgi_app = Watched(app.wsgi_app, trusts=settings.trusted_proxies > 0, measures=measures)  # type: ignore[method-assign]
     return app
+
+
+def _in_one_reading(app: WSGIApplication, environ: WSGIEnvironment, start: StartResponse) -> Iterable[bytes]:
+    """A page reads in one transaction. A form does not: it may check a password or a file in between."""
+    with db.one_page() if environ["REQUEST_METHOD"] in {"GET", "HEAD"} else nullcontext():
+        return app(environ, start)
 
 
 def _mailer(house: House) -> mailer.Mailer:
@@ -567,6 +577,7 @@ def _token_state(token: str) -> str:
     """What a token in a cookie is worth: `live`, `superseded` by a newer one, or `dead`."""
     from portal.identity import service as identity
 
+    db.look_again()  # another tab may have replaced it while this page was made
     return db.read(identity.token_state, system_act(datetime.now(UTC)), token=token).value
 
 

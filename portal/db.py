@@ -10,23 +10,20 @@ PostgreSQL a use case locks the row that decides (`lock`).
 
 from __future__ import annotations
 
+import inspect
 import json
 import logging
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import StrEnum
 from functools import cache, wraps
 from pathlib import Path
-from typing import Any, Concatenate, Final, ParamSpec, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Concatenate, Final, ParamSpec, TypeVar, cast, overload
 
 import sqlalchemy as sa
-from alembic import command
-from alembic.config import Config
-from alembic.runtime.migration import MigrationContext
-from alembic.script import ScriptDirectory
 from sqlalchemy import event, types
 from sqlalchemy.dialects import postgresql, sqlite
 from sqlalchemy.engine import Dialect, Engine
@@ -34,6 +31,8 @@ from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, Operation
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.orm import DeclarativeBase, Session, sessionmaker
 from sqlalchemy.pool import ConnectionPoolEntry
+from sqlalchemy.sql.compiler import SQLCompiler
+from sqlalchemy.sql.functions import FunctionElement
 
 from portal.guards import append_only_sql, kept_sql, untruncated_sql
 from portal.kernel.act import Act
@@ -41,6 +40,9 @@ from portal.kernel.digest import canonical
 from portal.kernel.errors import Busy, Conflict, NotFound, Refused, Unreachable
 from portal.kernel.given import YEARS
 from portal.kernel.sentence import say
+
+if TYPE_CHECKING:
+    from alembic.config import Config
 
 _log = logging.getLogger(__name__)
 
@@ -211,6 +213,9 @@ class Limits:
         )
 
 
+_POOL: Final[Mapping[str, Any]] = {"pool_size": 8, "max_overflow": 40, "pool_use_lifo": True}
+"""The connection that was used last is used next: it has the plans, and the answers of the last page."""
+
 _LOST_LINE: Final = {
     "keepalives_idle": 10, "keepalives_interval": 5, "keepalives_count": 3, "tcp_user_timeout": 15_000,
 }  # fmt: skip
@@ -225,19 +230,50 @@ class Reading(Session):
     remembers nothing: it has to see what it has changed, and what others did before it got its lock.
     """
 
+    MOST: Final = 1_000
+    """Answers that a connection keeps for the next page."""
+
     def __init__(self, *args: Any, **kw: Any) -> None:
         super().__init__(*args, **kw)
         self.answers: dict[Hashable, Any] = {}
+        self.timeless = False
+        self._held: list[Any] = []
 
     def get(self, *args: Any, **kw: Any) -> Any:
         """A row by its key; held on to, because the identity map forgets one that nobody holds."""
         row = super().get(*args, **kw)
-        self.answers[id(row)] = row
+        self._held.append(row)
         return row
+
+    def recall(self) -> None:
+        """Go on with the answers of this connection's last page, if nobody has committed anything since.
+
+        The database itself says so, whoever wrote and by whatever way: nothing has to be told to forget
+        (docs/decisions/0028).
+        """
+        # All of a page is of one moment, as on SQLite: or old answers would meet newer rows.
+        one_moment = {} if _is_sqlite(self) else {"isolation_level": "REPEATABLE READ"}
+        connection = self.connection(execution_options=one_moment)
+        ask = "PRAGMA data_version" if _is_sqlite(self) else "SELECT pg_current_snapshot()::text"
+        now = connection.exec_driver_sql(ask).scalar_one()
+        then, answers = connection.info.get("answers", (None, {}))
+        if now == then and len(answers) < self.MOST:
+            self.answers = answers
+        connection.info["answers"] = now, self.answers
+
+    def end(self) -> None:
+        """Give the connection back. At a ROLLBACK psycopg would have the server forget all its plans."""
+        with self:
+            if not _is_sqlite(self):
+                self.commit()
 
 
 def once(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
-    """*query*, asked once in a `Reading` for the same (hashable) arguments. Nobody may change its answer."""
+    """*query*, asked once in a `Reading` for the same (hashable) arguments.
+
+    Its answer may reach the next page, of anybody: so it depends on rows and arguments alone, not on the time
+    or on who asks, it holds no row of the ORM, and nobody changes it.
+    """
 
     @wraps(query)
     def remembered(session: Session, /, *args: P.args, **kw: P.kwargs) -> T:
@@ -245,10 +281,69 @@ def once(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Se
             return query(session, *args, **kw)
         key = (query, args, *kw.items())
         if key not in session.answers:
-            session.answers[key] = query(session, *args, **kw)
+            before, session.timeless = session.timeless, True
+            try:
+                session.answers[key] = query(session, *args, **kw)
+            finally:
+                session.timeless = before
         return cast("T", session.answers[key])
 
     return remembered
+
+
+@overload
+def prepared(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, P], Sequence[M]]: ...
+@overload
+def prepared(build: Callable[P, sa.Executable]) -> Callable[Concatenate[Session, P], Sequence[Any]]: ...
+def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
+    """What gives the rows of the SELECT that *build* makes; for what every page or sign-off asks.
+
+    Putting a statement together and keeping track of its rows take several times as long as the database.
+    So *build* is called once, with placeholders for its arguments, and the rows have their model's columns
+    but cannot be changed. Arguments are given by position; a tuple is for ``IN``, and an empty one finds
+    nothing. It is asked `once`, unless one of them is a time.
+    """
+    names = tuple(inspect.signature(build).parameters)
+    statement = cache(lambda: build(*map(sa.bindparam, names)))
+
+    def rows(session: Session, *given: Any) -> Sequence[Any]:
+        return _rows(session, statement(), dict(zip(names, given, strict=True)))
+
+    remembered = once(rows)
+
+    def ask(session: Session, *given: Any) -> Sequence[Any]:
+        if () in given:
+            return ()
+        return (rows if any(isinstance(one, datetime) for one in given) else remembered)(session, *given)
+
+    return ask
+
+
+def row(session: Session, model: type[M], *key: Any) -> M | None:
+    """The row of *model* with this primary key, as `prepared` gives them; None if there is none."""
+    return first(_with_key(session, model.__table__, key))
+
+
+def first(rows: Sequence[T]) -> T | None:
+    """The first of *rows*; None if there is none."""
+    return rows[0] if rows else None
+
+
+@once
+def _with_key(session: Session, table: sa.FromClause, key: tuple[Any, ...]) -> Sequence[Any]:
+    given = {column.name: part for column, part in zip(table.primary_key, key, strict=True)}
+    return _rows(session, _by_key(table), given)
+
+
+@cache
+def _by_key(table: sa.FromClause) -> sa.Executable:
+    return table.select().where(*(column == sa.bindparam(column.name) for column in table.primary_key))
+
+
+def _rows(session: Session, statement: sa.Executable, given: Mapping[str, Any]) -> Sequence[Any]:
+    if session.autoflush:
+        session.flush()
+    return session.connection().execute(statement, given).all()
 
 
 class Database:
@@ -272,7 +367,7 @@ class Database:
         self.readers = sessionmaker(self.read, class_=Reading, expire_on_commit=False, autoflush=False)
 
     def _sqlite_engine(self, *, read_only: bool) -> Engine:
-        engine = sa.create_engine(self.url, connect_args={"timeout": 30}, pool_size=8, max_overflow=40)
+        engine = sa.create_engine(self.url, connect_args={"timeout": 30}, **_POOL)
 
         @event.listens_for(engine, "connect")
         def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
@@ -298,9 +393,7 @@ class Database:
     def _postgres_engine(self, limits: Limits) -> Engine:
         asked = sa.make_url(self.url).query
         sooner = {name: value for name, value in _LOST_LINE.items() if name not in asked}
-        engine = sa.create_engine(
-            self.url, pool_pre_ping=True, pool_size=8, max_overflow=40, connect_args=sooner
-        )
+        engine = sa.create_engine(self.url, pool_pre_ping=True, connect_args=sooner, **_POOL)
 
         # Said here and not in the address: a pooler in between would refuse it there.
         @event.listens_for(engine, "connect")
@@ -371,6 +464,8 @@ def time_of(session: Session) -> datetime:
 
     For what is derived from time (an authority that has ended) in queries that get a session alone.
     """
+    if isinstance(session, Reading) and session.timeless:
+        raise RuntimeError("an answer that is remembered was about to depend on the time")
     at: datetime = session.info.get(_TIME) or datetime.now(UTC)
     return at
 
@@ -400,9 +495,12 @@ def transaction(database: Database | None = None) -> Iterator[Session]:
 
     Raises `Busy` where a time-out of the database struck, `Unreachable` where it is gone.
     """
-    with _in_time(writing=True), (database or current()).sessions() as session:
-        yield session
-        _commit(session)
+    try:
+        with _in_time(writing=True), (database or current()).sessions() as session:
+            yield session
+            _commit(session)
+    finally:
+        look_again()
 
 
 def _lost_a_race(error: DBAPIError) -> bool:
@@ -475,11 +573,71 @@ def _run(
         ) from error
 
 
+@dataclass
+class _Page:
+    """The transaction that waits for a page's next query, and how often it had to `look_again`."""
+
+    waiting: Reading | None = None
+    looks: int = 0
+
+    @contextmanager
+    def reading(self) -> Iterator[Reading]:
+        # Taken away meanwhile, so that a query within this one gets its own.
+        session, looks, self.waiting = self.waiting or current().readers(), self.looks, None
+        try:
+            if not session.in_transaction():
+                session.recall()
+            yield session
+        except BaseException:
+            session.close()
+            raise
+        self.end()
+        self.waiting = session
+        if self.looks != looks:
+            self.end()
+
+    def end(self) -> None:
+        session, self.waiting = self.waiting, None
+        if session is not None:
+            with suppress(DBAPIError):  # all that it was asked is answered
+                session.end()
+
+
+_page: ContextVar[_Page | None] = ContextVar("rensho_page", default=None)
+
+
+@contextmanager
+def one_page() -> Iterator[None]:
+    """Every `read` within shares one transaction, and what that was told; after a write another begins."""
+    page = _Page()
+    before = _page.set(page)
+    try:
+        yield
+    finally:
+        _page.reset(before)
+        page.end()
+
+
+def look_again() -> None:
+    """Within `one_page`, have the next `read` see all that was committed since the page began."""
+    if (page := _page.get()) is not None:
+        page.looks += 1
+        page.end()
+
+
 def read(query: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args: P.args, **kw: P.kwargs) -> T:
-    """Answer *query* in one read-only transaction."""
-    with _in_time(writing=False), current().readers() as session:
+    """Answer *query* in one read-only transaction: its own, or that of `one_page`."""
+    page = _page.get()
+    with _in_time(writing=False), page.reading() if page else _reading() as session:
         session.info[_TIME] = act.at
         return query(session, act, *args, **kw)
+
+
+@contextmanager
+def _reading() -> Iterator[Reading]:
+    with current().readers() as session:
+        yield session
+        session.end()
 
 
 def lock(session: Session, model: type[M], key: Any) -> M:
@@ -515,14 +673,25 @@ def holds(column: sa.ColumnElement[str] | Any, words: Iterable[Iterable[str]]) -
     return sa.and_(sa.true(), *conditions)
 
 
-def json_field(session: Session, column: Any, name: str) -> sa.ColumnElement[Any]:
+class _JsonField(FunctionElement[str]):
+    type = types.Text()
+    inherit_cache = True
+
+
+@compiles(_JsonField)
+def _taking_out(element: _JsonField, compiler: SQLCompiler, **kw: Any) -> str:
+    column, name = (compiler.process(one, **kw) for one in element.clauses)
+    if compiler.dialect.name == "sqlite":
+        return f"json_extract({column}, '$.' || {name})"
+    return f"CAST(CAST({column} AS JSON) -> {name} AS TEXT)"
+
+
+def json_field(column: Any, name: str) -> sa.ColumnElement[Any]:
     """The member *name* of a `Json` column, taken out by the database: the rest is not read.
 
     What comes back is JSON text, or a value that the driver has read already.
     """
-    if _is_sqlite(session):
-        return sa.func.json_extract(column, f"$.{name}", type_=types.Text)
-    return sa.cast(sa.cast(column, postgresql.JSON)[name], types.Text)
+    return _JsonField(column, name)
 
 
 def clock(session: Session) -> datetime | None:
@@ -545,13 +714,18 @@ def insert(session: Session, table: type[Base]) -> Any:
 
 def insert_new(session: Session, table: type[Base], key: str, /, **values: Any) -> bool:
     """Insert a row unless its unique column *key* is taken; whether it was. For what every act writes."""
-    return session.scalar(_inserting(_is_sqlite(session), table, key), values) is not None
+    return bool(_rows(session, _inserting(_is_sqlite(session), table, key), values))
 
 
 @cache
 def _inserting(is_sqlite: bool, table: Any, key: str) -> Any:
     statement: Any = (sqlite.insert if is_sqlite else postgresql.insert)(table.__table__)
     return statement.on_conflict_do_nothing(index_elements=[key]).returning(table.__table__.c[key])
+
+
+@cache
+def _into(table: sa.Table) -> sa.Insert:
+    return table.insert()
 
 
 def bulk_insert(
@@ -564,11 +738,11 @@ def bulk_insert(
     for row in rows:
         waiting.append(row)
         if len(waiting) == batch:
-            session.execute(table.insert(), waiting)
+            session.execute(_into(table), waiting)
             count += len(waiting)
             waiting = []
     if waiting:
-        session.execute(table.insert(), waiting)
+        session.execute(_into(table), waiting)
         count += len(waiting)
     return count
 
@@ -599,6 +773,7 @@ def bulk_copy(session: Session, table: sa.FromClause, columns: Mapping[str, Sequ
 
 # --- migrations -----------------------------------------------------------------------------------
 
+_SCRIPTS: Final = Path(__file__).resolve().parent.parent / "migrations"
 _MIGRATION_LOCK = 7_205_759_403  # any number, the same for all nodes
 
 
@@ -615,21 +790,26 @@ def take_your_time(connection: sa.Connection) -> None:
 
 
 def _migrations() -> Config:
+    from alembic.config import Config
+
     config = Config()
-    config.set_main_option("script_location", str(Path(__file__).resolve().parent.parent / "migrations"))
+    config.set_main_option("script_location", str(_SCRIPTS))
     return config
 
 
 @cache
-def _head() -> str | None:
-    """The newest migration; reading them all takes a tenth of a second, and they stay as they are."""
-    return ScriptDirectory.from_config(_migrations()).get_current_head()
+def _numbers() -> frozenset[str]:
+    """Those of all migrations, by the names of their files: Alembic (12 MB) is loaded only to migrate."""
+    return frozenset(path.name[:4] for path in _SCRIPTS.glob("versions/[0-9]*.py"))
+
+
+def _head() -> str:
+    return max(_numbers())
 
 
 def is_at_head(database: Database) -> bool:
     """Whether the newest migration has been applied; False too for an empty database."""
-    with database.read.connect() as connection:
-        return MigrationContext.configure(connection).get_current_revision() == _head()
+    return revision_of(database) == _head()
 
 
 def is_behind(database: Database) -> bool:
@@ -638,25 +818,26 @@ def is_behind(database: Database) -> bool:
     One that a newer program applied is no hindrance: programs run on the tables of the next one, so that
     nodes can be renewed one after the other. Migrations have numbers of four digits.
     """
-    with database.read.connect() as connection:
-        return (MigrationContext.configure(connection).get_current_revision() or "") < (_head() or "")
+    return (revision_of(database) or "") < _head()
 
 
 def is_known(revision: str) -> bool:
     """Whether this portal has a migration of that number."""
-    return any(
-        one.revision == revision for one in ScriptDirectory.from_config(_migrations()).walk_revisions()
-    )
+    return revision in _numbers()
 
 
 def revision_of(database: Database) -> str | None:
     """The newest migration that was applied; None for an empty database."""
     with database.read.connect() as connection:
-        return MigrationContext.configure(connection).get_current_revision()
+        if not sa.inspect(connection).has_table("alembic_version"):
+            return None
+        return cast("str | None", connection.scalar(sa.text("SELECT version_num FROM alembic_version")))
 
 
 def migrate(database: Database, revision: str = "head", *, down: bool = False) -> None:
     """Bring *database* up (or *down*) to a numbered migration, in one transaction."""
+    from alembic import command
+
     config = _migrations()
     with database.write.connect() as connection:
         if database.is_sqlite:

@@ -379,6 +379,12 @@ def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
         )
 
 
+@pytest.fixture
+def forgetful(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Every page asks for all that it needs, as just after a write."""
+    monkeypatch.setattr(db.Reading, "MOST", 0)
+
+
 # --- acts -----------------------------------------------------------------------------------------
 
 

@@ -8,7 +8,6 @@ from typing import TypeVar
 
 from flask import Blueprint, Response, current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
-from flask_babel import force_locale
 
 from portal import db
 from portal.api import calling, exporting, tokens, webhooks
@@ -24,7 +23,7 @@ from portal.identity.web import keep_problems
 from portal.kernel.act import Permission
 from portal.kernel.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded
 from portal.kernel.sentence import say, say_n
-from portal.web.requests import Form, current_act, public, route, whole_number
+from portal.web.requests import Form, current_act, public, route, speaking, whole_number
 from portal.web.responses import done
 
 bp = Blueprint("api", __name__)
@@ -181,5 +180,5 @@ def feed(token: str) -> ResponseReturnValue:
         act = enter(current_act(), token, TokenKind.calendar).act
     except tokens.TokenNeeded:
         raise NotFound from None
-    with force_locale(act.language.replace("-", "_")):
+    with speaking(act.language):
         return Response(db.read(calendars.deadlines, act), mimetype="text/calendar")

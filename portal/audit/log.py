@@ -151,10 +151,10 @@ def _write(session: Session) -> None:
 
 def _taken(session: Session, count: int) -> int:
     """Take *count* places at the end of the log, and with them the lock on its head; where they begin."""
-    size = session.scalar(_TAKE, {"count": count})
+    size = session.connection().scalar(_TAKE, {"count": count})
     if size is None:
         _make_head(session)
-        size = session.scalar(_TAKE, {"count": count})
+        size = session.connection().scalar(_TAKE, {"count": count})
     assert size is not None
     return int(size) - count
 
@@ -164,7 +164,6 @@ _TAKE: Final = (
     .where(LogHead.id == 1)
     .values(size=LogHead.size + sa.bindparam("count"))
     .returning(LogHead.size)
-    .execution_options(synchronize_session=False)
 )
 
 
@@ -190,7 +189,7 @@ def _nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int
         for number, key in enumerate(keys)
         for name, part in zip("lp", key, strict=True)
     }
-    found = session.execute(_asking_for(len(keys)), given)
+    found = session.connection().execute(_asking_for(len(keys)), given)
     nodes = {(level, place): value for level, place, value in found}
     if len(nodes) != len(set(keys)):
         raise Inconsistent(say("Nodes of the log are missing from the database. Restore it from a backup."))
@@ -256,8 +255,13 @@ def sign_checkpoint(session: Session, act: Act, key: LogKey) -> SignedCheckpoint
 
 def latest_checkpoint(session: Session) -> SignedCheckpoint | None:
     """The checkpoint of the largest size, or None before the first."""
-    row = session.scalars(sa.select(LogCheckpoint).order_by(LogCheckpoint.size.desc()).limit(1)).first()
+    row = db.first(_latest(session))
     return None if row is None else SignedCheckpoint(row.size, row.text, row.at)
+
+
+@db.prepared
+def _latest() -> sa.Select[LogCheckpoint]:
+    return sa.select(LogCheckpoint).order_by(LogCheckpoint.size.desc()).limit(1)
 
 
 def _latest_by(session: Session, key: Verifier) -> SignedCheckpoint | None:
@@ -333,9 +337,12 @@ def root(session: Session) -> bytes:
 
 def position_of(session: Session, kind: str, subject: str) -> int | None:
     """The place of the latest entry of this kind about *subject*."""
-    return session.scalar(
-        sa.select(sa.func.max(LogEntry.position)).where(LogEntry.kind == kind, LogEntry.subject == subject)
-    )
+    return max((row.position for row in _positions(session, kind, subject)), default=None)
+
+
+@db.prepared
+def _positions(kind: str, subject: str) -> sa.Executable:
+    return sa.select(LogEntry.position).where(LogEntry.kind == kind, LogEntry.subject == subject)
 
 
 def proof_for(session: Session, kind: str, subject: str, *, vkey: str | None = None) -> TlogProof | None:

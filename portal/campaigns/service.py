@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import chain
-from typing import Any
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -265,11 +265,11 @@ def leave(session: Session, act: Act, *, campaign_id: str, member_id: str, reaso
 def get(session: Session, act: Act, campaign_id: str) -> CampaignView:
     """A campaign, for staff and for members asked to take part; `NotFound` for everybody else."""
     require(act, Permission.campaign_read)
-    row = session.get(Campaign, campaign_id)
+    row = db.row(session, Campaign, campaign_id)
     if row is None:
         raise NotFound
     if not act.is_staff and (
-        act.member_id is None or session.get(Participation, (campaign_id, act.member_id)) is None
+        act.member_id is None or db.row(session, Participation, campaign_id, act.member_id) is None
     ):
         raise NotFound
     return _view(row)
@@ -312,17 +312,43 @@ def joined_campaigns(session: Session, member_id: str) -> frozenset[str]:
 @db.once
 def participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
     """Everybody asked, in the order asked. Access is the caller's: members may not see each other."""
-    rows = session.scalars(
-        sa.select(Participation)
-        .where(Participation.campaign_id == campaign_id)
-        .order_by(Participation.invited_at, Participation.member_id)
-    )
-    return tuple(_participant(row) for row in rows)
+    return tuple(_participant(row) for row in _participants(session, campaign_id))
+
+
+def _asked(campaign_id: str) -> sa.Select[Participation]:
+    query = sa.select(Participation).where(Participation.campaign_id == campaign_id)
+    return query.order_by(Participation.invited_at, Participation.member_id)
+
+
+_participants: Final = db.prepared(_asked)
+
+
+@db.once
+def some_participants(session: Session, campaign_id: str, first: int, most: int) -> tuple[Participant, ...]:
+    """At *most* so many of `participants`, from the place *first* (from 0) on."""
+    return tuple(_participant(row) for row in session.scalars(_asked(campaign_id).offset(first).limit(most)))
+
+
+@db.once
+def count_participants(session: Session, campaign_id: str) -> int:
+    """How many members were asked. Access is the caller's."""
+    return session.scalar(sa.select(sa.func.count()).where(Participation.campaign_id == campaign_id)) or 0
+
+
+def joined_among(session: Session, campaign_id: str, member_ids: Iterable[str]) -> frozenset[str]:
+    """Which of these members take part now. Access is the caller's."""
+    rows = _among(session, campaign_id, tuple(member_ids))
+    return frozenset(row.member_id for row in rows if row.state is ParticipationState.joined)
+
+
+@db.prepared
+def _among(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Select[Participation]:
+    return _asked(campaign_id).where(Participation.member_id.in_(member_ids))
 
 
 def participation(session: Session, campaign_id: str, member_id: str) -> Participant:
     """One member's participation; `NotFound` if it was not asked."""
-    row = session.get(Participation, (campaign_id, member_id))
+    row = db.row(session, Participation, campaign_id, member_id)
     if row is None:
         raise NotFound
     return _participant(row)
@@ -338,7 +364,7 @@ def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
 
 def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:
     """Whether the member takes part now; False for one not asked, and where there is no member."""
-    row = session.get(Participation, (campaign_id, member_id)) if member_id else None
+    row = db.row(session, Participation, campaign_id, member_id) if member_id else None
     return row is not None and row.state is ParticipationState.joined
 
 

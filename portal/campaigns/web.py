@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, cast
+from typing import Any
 
-from flask import Blueprint, g, render_template, request
+from flask import Blueprint, render_template, request
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import SelectField, SelectMultipleField, StringField, TextAreaField
@@ -21,29 +21,24 @@ from portal.kernel.errors import Invalid, NotFound, Problem
 from portal.kernel.sentence import Sentence, say, say_n
 from portal.members import naming
 from portal.members import service as members
-from portal.web.requests import Form, current_act, route
+from portal.web import tables
+from portal.web.requests import Form, current_act, route, whole_number
 from portal.web.responses import done
 from portal.web.written import in_language
 
 bp = Blueprint("campaigns", __name__)
 
 _MOST_ASKED = 500
+_PAGE = 50
 
 
-@bp.app_context_processor
-def _title() -> dict[str, Any]:
-    """For the head of every page of a campaign: what it is called, asked for once a request."""
-
-    def campaign_title(campaign_id: str) -> Mapping[str, str]:
-        known = g.setdefault("campaign_titles", {})
-        if campaign_id not in known:
-            try:
-                known[campaign_id] = db.read(service.get, current_act(), campaign_id).title
-            except NotFound:  # somebody may read a letter, and not the campaign any more
-                known[campaign_id] = {}
-        return cast("Mapping[str, str]", known[campaign_id])
-
-    return {"campaign_title": campaign_title}
+@bp.app_template_global()
+def campaign_title(campaign_id: str) -> Mapping[str, str]:
+    """For the head of every page of a campaign: what it is called."""
+    try:
+        return db.read(service.get, current_act(), campaign_id).title
+    except NotFound:  # somebody may read a letter, and not the campaign any more
+        return {}
 
 
 PARTICIPATION_WORDS: dict[ParticipationState, tuple[Sentence, str]] = {
@@ -199,14 +194,21 @@ def show(campaign_id: str) -> ResponseReturnValue:
     """A campaign: addressee, stage; for staff the participants, for a member its own part."""
     act = current_act()
     campaign = db.read(service.get, act, campaign_id)
-    everyone = db.read(lambda s, _a: service.participants(s, campaign_id), act)
-    own = next((one for one in everyone if one.member_id == act.member_id), None)
-    visible = everyone if act.is_staff else ()
+    own = db.read(
+        lambda s, a: service.participation(s, campaign_id, a.member_id) if a.member_id else None, act
+    )
+    count = db.read(lambda s, _a: service.count_participants(s, campaign_id), act) if act.is_staff else 0
+    page, pages, first = tables.cut(count, whole_number("page", 1), _PAGE)
+    visible = (
+        db.read(lambda s, _a: service.some_participants(s, campaign_id, first, _PAGE), act) if count else ()
+    )
     registry = db.read(lambda s, _a: members.roll_members(s, [one.member_id for one in visible]), act)
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
         participants=visible,
+        page=page,
+        pages=pages,
         names={one.member_id: one.names for one in registry},
         own=own,
         may_answer=service.may_answer(act),

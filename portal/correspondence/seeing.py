@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.correspondence.model import MembersSight, Sight
@@ -22,7 +23,7 @@ def require_part(session: Session, act: Act, campaign_id: str) -> None:
 
 def members_sight(session: Session, campaign_id: str) -> Sight:
     """What the campaign lets its members see."""
-    row = session.get(MembersSight, campaign_id)
+    row = db.row(session, MembersSight, campaign_id)
     return row.sight if row else Sight.files
 
 

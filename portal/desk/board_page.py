@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace
+from datetime import datetime
 
 from flask import Response, render_template
 from flask.typing import ResponseReturnValue
@@ -25,15 +25,18 @@ from portal.web.listing import listing
 from portal.web.pictures import Shown
 from portal.web.requests import current_act, language, route
 
+_STEPS = 40
+
 
 @route(bp, "/campaigns/<campaign_id>/board", Permission.board_read)
 def board(campaign_id: str) -> ResponseReturnValue:
     """Who is where, what is missing for the quorum, what is overdue."""
     act = current_act()
     found = db.read(overview.board, act, campaign_id)
-    heard = db.read(contacts, act, found)
     table = listing(board_lines.spec(found, language()))
-    shown = board_lines.shown(table.spec, table.wanted, found, heard, language())
+    heard = db.read(contacts, act, found) if board_lines.needs_contacts(table.wanted) else {}
+    shown = board_lines.shown(table.spec, table.wanted, found, heard)
+    heard = heard or db.read(contacts, act, found, shown.rows)
     open_ = found.round is not None and found.round.takes_acts(act.at)
     return render_template(
         "desk/board.html", board=found, lines=shown.rows, table=table.of(shown), words=PROGRESS_WORDS,
@@ -52,7 +55,7 @@ def export(campaign_id: str) -> ResponseReturnValue:
     found = db.read(overview.board, act, campaign_id)
     heard = db.read(contacts, act, found)
     spec = replace(board_lines.spec(found, language()), size=max(1, len(found.lines)))
-    shown = board_lines.shown(spec, replace(listing(spec).wanted, page=1), found, heard, language())
+    shown = board_lines.shown(spec, replace(listing(spec).wanted, page=1), found, heard)
     return Response(
         tables.board_csv(shown.rows, heard),
         mimetype="text/csv",
@@ -62,8 +65,7 @@ def export(campaign_id: str) -> ResponseReturnValue:
 
 def _answers(found: Board) -> Mapping[str, tuple[int, int]]:
     """By category, how many members on the roll have answered, and how many there are; most missing first."""
-    roll = Counter(line.category for line in found.lines if line.on_roll)
-    missing = Counter(line.category for line in found.lines if line.is_missing)
+    roll, missing = found.sums.on_roll, found.sums.missing
     order = sorted(roll, key=lambda category: (-missing[category], category))
     return {category: (roll[category] - missing[category], roll[category]) for category in order}
 
@@ -78,5 +80,16 @@ def _approvals(found: Board, act: Act) -> Shown | None:
     """The board's picture; None before there is a vote."""
     if found.round is None or found.verdict is None:
         return None
-    vote = gathered.Vote(found.round, found.verdict, found.verdict, found.approvals)
+    vote = gathered.Vote(found.round, found.verdict, found.verdict, _thinned(found.approvals))
     return pictures.approvals(vote, act.at)
+
+
+def _thinned(steps: tuple[tuple[datetime, int], ...]) -> tuple[tuple[datetime, int], ...]:
+    """Without the steps that are too small to be seen; the page of figures has them all."""
+    if len(steps) <= _STEPS:
+        return steps
+    least, kept = max(count for _, count in steps) / _STEPS, [steps[0]]
+    for step in steps[1:-1]:
+        if abs(step[1] - kept[-1][1]) >= least:
+            kept.append(step)
+    return (*kept, steps[-1])

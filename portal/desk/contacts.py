@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -49,18 +49,21 @@ class Contact:
     reminders: tuple[signoffs.ReminderView, ...] = ()
 
 
-def contacts(session: Session, act: Act, board: Board) -> Mapping[str, Contact]:
-    """By member id, for everybody on the board; as many statements for many members as for few."""
+def contacts(
+    session: Session, act: Act, board: Board, lines: Sequence[MemberLine] | None = None
+) -> Mapping[str, Contact]:
+    """By member id, for *lines* or else everybody on the board; as many statements for many as for few."""
     require(act, Permission.board_read)
+    lines = board.lines if lines is None else lines
     sent = outbox.latest_of_campaign(session, board.campaign.id, since=board.campaign.created_at)
-    seats = members.live_seats_of(session, [line.member_id for line in board.lines])
+    seats = members.live_seats_of(session, [line.member_id for line in lines])
     reminded = signoffs.reminders(session, board.round.id) if board.round else {}
     return {
         line.member_id: _contact(
             line, {one.email: sent[one.id] for one in seats.get(line.member_id, ()) if one.id in sent},
             reminded.get(line.member_id, ()),
         )
-        for line in board.lines
+        for line in lines
     }  # fmt: skip
 
 

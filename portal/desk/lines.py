@@ -10,8 +10,7 @@ from portal.desk.overview import Board, MemberLine, Progress
 from portal.kernel import folding
 from portal.kernel.categories import category_words
 from portal.kernel.sentence import Sentence, say
-from portal.members.naming import OrderRule, ordered
-from portal.web.tables import Choice, Column, Slice, Spec, Wanted, arranged
+from portal.web.tables import Choice, Column, Slice, Spec, Wanted, arranged, paged
 
 _FAR: Final = {progress: number for number, progress in enumerate(Progress)}
 ANSWERS: Final[Mapping[str, Sentence]] = {
@@ -25,10 +24,10 @@ ANSWERS: Final[Mapping[str, Sentence]] = {
 def spec(board: Board, language: str) -> Spec:
     """What the board's table can do; states are offered with how many members are in them."""
     states = tuple(
-        (one.value, f"{word.render(language)} ({board.count(one)})")
+        (one.value, f"{word.render(language)} ({board.sums.progress[one]})")
         for one, (word, _tone) in PROGRESS_WORDS.items()
     )
-    categories = tuple((one, category_words(one)) for one in sorted({line.category for line in board.lines}))
+    categories = tuple((one, category_words(one)) for one in board.sums.categories)
     return Spec(
         columns=(
             Column("name", say("Member")),
@@ -47,14 +46,19 @@ def spec(board: Board, language: str) -> Spec:
     )
 
 
-def shown(
-    table: Spec, wanted: Wanted, board: Board, contacts: Mapping[str, Contact], language: str
-) -> Slice[MemberLine]:
-    """The page of lines that is asked for. Names are in the order of readings, in English of Latin names."""
+def needs_contacts(wanted: Wanted) -> bool:
+    """Whether `shown` has to know everybody's last contact."""
+    return wanted.sort == "last" or wanted.of("vote") == "lost"
+
+
+def shown(table: Spec, wanted: Wanted, board: Board, contacts: Mapping[str, Contact]) -> Slice[MemberLine]:
+    """The page of lines that is asked for."""
+    if wanted.sort == "name" and not (wanted.filtered or wanted.descending):
+        return paged(table, wanted, board.lines)
     words = folding.asked(wanted.text) or ((),)
     lines = [
         line
-        for line in by_name(board.lines, language)
+        for line in board.lines
         if wanted.of("state") in {"", line.progress.value}
         and wanted.of("category") in {"", line.category}
         and _answers(wanted.of("vote"), line, contacts)
@@ -91,8 +95,3 @@ def rungs(line: MemberLine) -> tuple[tuple[Sentence, str], ...]:
         (say("has read"), "done" if read else "open"),
         (say("has decided"), answered),
     )
-
-
-def by_name(lines: tuple[MemberLine, ...], language: str) -> tuple[MemberLine, ...]:
-    """Lines as a reader of *language* looks names up: 五十音順, or by the Latin name."""
-    return ordered(lines, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)

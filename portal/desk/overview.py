@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
 
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import commenting
 from portal.drafting import service as drafting
@@ -16,6 +18,7 @@ from portal.kernel.act import Act, Permission, require
 from portal.kernel.errors import NotFound
 from portal.letters import service as letters
 from portal.members import service as members
+from portal.members.naming import OrderRule, looked_up_in, ordered
 from portal.signoffs import counting
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import Verdict, Voice
@@ -67,25 +70,51 @@ class MemberLine:
 
 
 @dataclass(frozen=True)
-class Board:
-    """One campaign, for staff."""
+class Situation:
+    """How a campaign stands as a whole, for staff. ``asked``: how many members were."""
 
     campaign: campaigns.CampaignView
     letter: drafting.LetterView | None
     round: signoffs.RoundView | None
     verdict: Verdict | None
     issue: letters.IssueView | None
-    lines: tuple[MemberLine, ...]
-    approvals: tuple[tuple[datetime, int], ...]
+    asked: int
     claims: int
 
-    def count(self, *progress: Progress) -> int:
-        """How many members have come exactly so far."""
-        return sum(line.progress in progress for line in self.lines)
 
-    @property
-    def answered(self) -> int:
-        return sum(line.answered_at is not None for line in self.lines)
+@dataclass(frozen=True)
+class Sums:
+    """The board's lines counted. ``on_roll`` and ``missing`` are by category."""
+
+    progress: Counter[Progress]
+    categories: tuple[str, ...]
+    on_roll: Counter[str]
+    missing: Counter[str]
+    taking_part: int
+    lists: int
+    works: int
+
+    @classmethod
+    def of(cls, lines: Sequence[MemberLine]) -> Sums:
+        """Count *lines*."""
+        return cls(
+            progress=Counter(line.progress for line in lines),
+            categories=tuple(sorted({line.category for line in lines})),
+            on_roll=Counter(line.category for line in lines if line.on_roll),
+            missing=Counter(line.category for line in lines if line.is_missing),
+            taking_part=sum(bool(line.takes_part or line.answered_at) for line in lines),
+            lists=sum(line.submitted for line in lines),
+            works=sum(line.works for line in lines),
+        )
+
+
+@dataclass(frozen=True)
+class Board(Situation):
+    """The same with a line for each member, in the order in which the reader looks names up."""
+
+    lines: tuple[MemberLine, ...]
+    sums: Sums
+    approvals: tuple[tuple[datetime, int], ...]
 
 
 @dataclass(frozen=True)
@@ -137,41 +166,52 @@ def _is_under_way(session: Session, letter_id: str) -> bool:
     return last.state == "open" or (officers is not None and officers.state != "refused")
 
 
-def board(session: Session, act: Act, campaign_id: str) -> Board:
-    """Everything about a campaign that staff look at on one page."""
+def situation(session: Session, act: Act, campaign_id: str) -> Situation:
+    """What staff need to know of a campaign to see what is next."""
     require(act, Permission.board_read)
     campaign = campaigns.get(session, act, campaign_id)
     letter = current_letter(session, act, campaign_id)
     rounds = signoffs.rounds_of(session, letter.id) if letter else ()
     round_ = max(rounds, key=lambda one: one.number, default=None)
-    lines = _lines(session, act, campaign_id, letter, round_)
-    return Board(
+    return Situation(
         campaign=campaign,
         letter=letter,
         round=round_,
         verdict=signoffs.verdict(session, round_.id, round_.counted_at(act.at)) if round_ else None,
         issue=letters.issue_of_letter(session, letter.id) if letter else None,
-        lines=lines,
-        approvals=counting.course(session, round_.id, act.at) if round_ else (),
+        asked=campaigns.count_participants(session, campaign_id),
         claims=works.open_claims(session, campaign_id),
     )
 
 
+def board(session: Session, act: Act, campaign_id: str) -> Board:
+    """Everything about a campaign that staff look at on one page."""
+    found = situation(session, act, campaign_id)
+    round_, latest = found.round, found.letter.latest if found.letter else None
+    vote = (round_.id, counting.turned(session, round_.id, round_.counted_at(act.at))) if round_ else None
+    lines, sums = _lines(
+        session, campaign_id, latest.id if latest else None, vote, looked_up_in(act.language)
+    )
+    approvals = counting.course(session, round_.id, act.at) if round_ else ()
+    return Board(**vars(found), lines=lines, sums=sums, approvals=approvals)
+
+
+@db.once
 def _lines(
     session: Session,
-    act: Act,
     campaign_id: str,
-    letter: drafting.LetterView | None,
-    round_: signoffs.RoundView | None,
-) -> tuple[MemberLine, ...]:
+    revision_id: str | None,
+    vote: tuple[str, datetime] | None,
+    order: OrderRule,
+) -> tuple[tuple[MemberLine, ...], Sums]:
+    """*vote* is the id of the round, and the time for which it is counted."""
     everyone = campaigns.participants(session, campaign_id)
-    registry = {one.member_id: one for one in members.roll_members(session, [p.member_id for p in everyone])}
+    registry = members.members(session, [one.member_id for one in everyone])
     submissions = works.submissions(session, campaign_id)
-    latest = letter.latest if letter else None
-    readers = drafting.readers(session, latest.id) if latest else {}
-    stand = signoffs.standing(session, round_.id, round_.counted_at(act.at)) if round_ else {}
-    waiting = signoffs.waiting(session, round_.id, round_.counted_at(act.at)) if round_ else {}
-    on_roll = {line.member_id for line in signoffs.roll(session, round_.id)} if round_ else set()
+    readers = drafting.readers(session, revision_id) if revision_id else {}
+    stand = signoffs.standing(session, *vote) if vote else {}
+    waiting = signoffs.waiting(session, *vote) if vote else {}
+    on_roll = {line.member_id for line in signoffs.roll(session, vote[0])} if vote else set()
     lines = []
     for one in everyone:
         submission, read_at, voice = (
@@ -200,7 +240,7 @@ def _lines(
                 takes_part=None if one.state == "invited" else one.state == "joined",
             )
         )
-    return tuple(lines)
+    return ordered(lines, order), Sums.of(lines)
 
 
 def _last_act(

@@ -12,7 +12,6 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.desk import overview
 from portal.desk.contacts import Contact, contacts
-from portal.desk.lines import by_name
 from portal.desk.overview import MemberLine
 from portal.errands import service as errands
 from portal.errands.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
@@ -109,7 +108,7 @@ def tabler(files: Files) -> Work:
 def _collect(session: Session, act: Act, *, campaign_id: str) -> dict[str, Callable[[], bytes]]:
     board = overview.board(session, act, campaign_id)
     paths: dict[str, Callable[[], bytes]] = {
-        "members.csv": partial(board_csv, by_name(board.lines, act.language), contacts(session, act, board)),
+        "members.csv": partial(board_csv, board.lines, contacts(session, act, board)),
         "exhibits.csv": partial(exhibits_csv, evidence.list_exhibits(session, act, campaign_id=campaign_id)),
     }
     submissions = works.submissions(session, campaign_id)

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from sqlalchemy.orm import Session
 
 from portal.correspondence import service as correspondence
-from portal.desk.overview import Board
+from portal.desk.overview import Situation
 from portal.drafting import clearing, discussing
 from portal.kernel.act import Act, Permission
 from portal.kernel.sentence import Sentence, say, say_n
@@ -40,7 +40,7 @@ class Waiting:
 class Today:
     """A campaign as staff look at it today. ``until`` is the next time that matters, if there is one."""
 
-    board: Board
+    board: Situation
     next: Waiting | None
     beside: tuple[Waiting, ...]
     until: datetime | None
@@ -52,7 +52,7 @@ class Today:
         return ((self.next,) if self.next else ()) + self.beside
 
 
-def today(session: Session, act: Act, board: Board) -> Today:
+def today(session: Session, act: Act, board: Situation) -> Today:
     """What waits in the campaign of *board*; ``mine``: whether the acting person can do some of it."""
     step = next_step(board)
     beside = tuple(_beside(session, act, board))
@@ -94,9 +94,9 @@ def pressing_first(lines: Iterable[Today]) -> list[Today]:
     )
 
 
-def next_step(board: Board) -> Waiting | None:
+def next_step(board: Situation) -> Waiting | None:
     """The one step that brings the campaign on; None where the association can only wait."""
-    if not board.lines:
+    if not board.asked:
         return _to(
             board, say("Ask members to take part."), "campaigns.invite", say("Ask members"),
             Permission.campaign_invite,
@@ -104,7 +104,7 @@ def next_step(board: Board) -> Waiting | None:
     return _drafting_step(board) or _letter_step(board)
 
 
-def _drafting_step(board: Board) -> Waiting | None:
+def _drafting_step(board: Situation) -> Waiting | None:
     letter = board.letter
     if letter is None:
         return _to(
@@ -119,7 +119,7 @@ def _drafting_step(board: Board) -> Waiting | None:
     return None
 
 
-def _letter_step(board: Board) -> Waiting | None:
+def _letter_step(board: Situation) -> Waiting | None:
     """The step of a letter that has a revision: open, close, countersign, issue."""
     letter, round_ = board.letter, board.round
     assert letter is not None
@@ -150,15 +150,16 @@ def _letter_step(board: Board) -> Waiting | None:
     )  # fmt: skip
 
 
-def _to(board: Board, sentence: Sentence, endpoint: str, label: Sentence, permission: Permission) -> Waiting:
+def _to(
+    board: Situation, sentence: Sentence, endpoint: str, label: Sentence, permission: Permission
+) -> Waiting:
     return Waiting(sentence, endpoint, {"campaign_id": board.campaign.id}, label, permission)
 
 
-def _beside(session: Session, act: Act, board: Board) -> Iterable[Waiting]:
+def _beside(session: Session, act: Act, board: Situation) -> Iterable[Waiting]:
     """Works lists, titles in two lists, words for counsel, reservations, letters to send, answers due."""
     here = board.campaign.id
-    submitted = works.submissions(session, here).values()
-    if waiting := sum(one.state == "submitted" for one in submitted):
+    if waiting := works.count_unreviewed(session, here):
         yield _to(
             board,
             say_n(
@@ -234,7 +235,7 @@ def _recorded(session: Session, act: Act, round_: signoffs.RoundView) -> Iterabl
         )  # fmt: skip
 
 
-def _after_the_letter(session: Session, act: Act, board: Board) -> Iterable[Waiting]:
+def _after_the_letter(session: Session, act: Act, board: Situation) -> Iterable[Waiting]:
     found = correspondence.correspondence(session, act, campaign_id=board.campaign.id, today=act.at.date())
     where, label = "correspondence.index", say("To the correspondence")
     raised = sum(one.state == "open" for one in found.inquiries)

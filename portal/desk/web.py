@@ -60,7 +60,7 @@ def home() -> ResponseReturnValue:
 
 
 def _today(session: Session, act: Act, campaign_id: str) -> Today:
-    return days.today(session, act, overview.board(session, act, campaign_id))
+    return days.today(session, act, overview.situation(session, act, campaign_id))
 
 
 @route(bp, "/campaigns/<campaign_id>/steps", Permission.steps_read)

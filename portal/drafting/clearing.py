@@ -155,6 +155,7 @@ def waiting(session: Session, act: Act, *, campaign_id: str) -> tuple[HoldView, 
     return tuple(one for one in holds(session, act, campaign_id=campaign_id) if one.decision is None)
 
 
+@db.once
 def count_waiting(session: Session, campaign_id: str) -> int:
     """How many texts of a campaign wait for counsel (no access check)."""
     waiting_ = sa.and_(WordingHold.campaign_id == campaign_id, WordingHold.decision.is_(None))

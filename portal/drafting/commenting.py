@@ -7,8 +7,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.drafting import markup, service
 from portal.drafting.audience import Audience, Sharing
@@ -299,6 +301,8 @@ def answered(session: Session, act: Act, *, letter_id: str) -> int:
     """How many open threads of the acting member end with an answer of staff."""
     require(act, Permission.comment_read)
     letter = service.letter(session, act, letter_id=letter_id)
+    if not _has_open(session, letter_id, act.member_id):
+        return 0
     how = rules(session, act, campaign_id=letter.campaign_id)
     last: dict[str, Comment] = {}
     for row in visible(session, act, Comment, letter, how)[0]:
@@ -308,6 +312,12 @@ def answered(session: Session, act: Act, *, letter_id: str) -> int:
         last[key].member_id is None and first.member_id == act.member_id and first.state is ThreadState.open
         for key, first in firsts.items()
     )
+
+
+@db.prepared
+def _has_open(letter_id: str, member_id: str | None) -> sa.Executable:
+    own = Comment.letter_id == letter_id, Comment.member_id.is_not_distinct_from(member_id)
+    return sa.select(Comment.id).where(*own, Comment.state == ThreadState.open).limit(1)
 
 
 def _thread(

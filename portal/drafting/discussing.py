@@ -70,7 +70,7 @@ def rules(session: Session, act: Act, *, campaign_id: str) -> Rules:
     """How this campaign's drafts are discussed."""
     require(act, Permission.comment_read)
     campaigns.get(session, act, campaign_id)
-    row = session.get(Discussion, campaign_id)
+    row = db.row(session, Discussion, campaign_id)
     return Rules() if row is None else Rules(row.shared, row.named)
 
 
@@ -163,13 +163,18 @@ def visible(
 def to_do(session: Session, act: Act, *, letter_id: str) -> int:
     """How many comments of members are open and how many proposals undecided, together; for staff."""
     require(act, Permission.comment_moderate)
+    return sum(_open(session, letter_id)[0])
+
+
+@db.prepared
+def _open(letter_id: str) -> sa.Executable:
     comments = sa.and_(
         Comment.answers.is_(None), Comment.member_id.is_not(None), Comment.withdrawn_at.is_(None),
         Comment.state == ThreadState.open, Comment.letter_id == letter_id,
     )  # fmt: skip
     proposals = sa.and_(Proposal.state == ProposalState.open, Proposal.letter_id == letter_id)
-    return sum(
-        session.scalar(sa.select(sa.func.count()).where(which)) or 0 for which in (comments, proposals)
+    return sa.select(
+        *(sa.select(sa.func.count()).where(one).scalar_subquery() for one in (comments, proposals))
     )
 
 

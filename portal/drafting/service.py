@@ -188,17 +188,19 @@ def letters_of(session: Session, act: Act, *, campaign_id: str) -> tuple[LetterV
     campaigns.get(session, act, campaign_id)
     if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
         return ()
-    rows = session.scalars(
-        sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())
-    )
-    views = tuple(_view(session, row) for row in rows)
+    views = tuple(_view(session, row) for row in _of_campaign(session, campaign_id))
     return views if act.is_staff else tuple(view for view in views if view.revisions)
+
+
+@db.prepared
+def _of_campaign(campaign_id: str) -> sa.Select[Letter]:
+    return sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())
 
 
 def letter(session: Session, act: Act, *, letter_id: str) -> LetterView:
     """One letter; for a member that takes part, from its first revision on. Raises `NotFound`."""
     require(act, Permission.letter_read)
-    row = session.get(Letter, letter_id)
+    row = db.row(session, Letter, letter_id)
     if row is None:
         raise NotFound
     _require_participant(session, act, row.campaign_id)
@@ -226,9 +228,10 @@ def hold(session: Session, letter_id: str) -> LetterView:
     return _view(session, db.lock(session, Letter, letter_id))
 
 
+@db.once
 def letter_of(session: Session, letter_id: str) -> LetterView:
     """The letter, for other rooms (no access check)."""
-    row = session.get(Letter, letter_id)
+    row = db.row(session, Letter, letter_id)
     if row is None:
         raise NotFound
     return _view(session, row)
@@ -368,14 +371,16 @@ def revision(session: Session, act: Act, *, revision_id: str) -> RevisionView:
     return view
 
 
+@db.once
 def revision_of(session: Session, revision_id: str) -> RevisionView:
     """One revision, for other rooms (no access check)."""
-    row = session.get(Revision, revision_id)
+    row = db.row(session, Revision, revision_id)
     if row is None:
         raise NotFound
     return _revision(row)
 
 
+@db.once
 def latest_revision(session: Session, letter_id: str) -> RevisionView | None:
     """The newest revision of the letter, for other rooms (no access check)."""
     row = session.scalars(
@@ -428,7 +433,7 @@ def has_read(session: Session, act: Act, *, revision_id: str) -> datetime | None
     """When this person said for this member that it has read the revision."""
     if act.member_id is None or act.person_id is None:
         return None
-    row = session.get(Reading, (revision_id, act.member_id, act.person_id))
+    row = db.row(session, Reading, revision_id, act.member_id, act.person_id)
     return None if row is None else row.at
 
 
@@ -436,18 +441,21 @@ def last_read(session: Session, act: Act, *, letter_id: str) -> tuple[str, datet
     """The newest revision of the letter that this person said to have read for this member, and when."""
     if act.member_id is None or act.person_id is None:
         return None
-    row = session.execute(
-        sa.select(Reading.revision_id, Reading.at)
+    row = db.first(_last_read(session, letter_id, act.member_id, act.person_id))
+    return None if row is None else (row.revision_id, row.at)
+
+
+@db.prepared
+def _last_read(letter_id: str, member_id: str, person_id: str) -> sa.Select[Reading]:
+    return (
+        sa.select(Reading)
         .join(Revision, Revision.id == Reading.revision_id)
         .where(
-            Revision.letter_id == letter_id,
-            Reading.member_id == act.member_id,
-            Reading.person_id == act.person_id,
+            Revision.letter_id == letter_id, Reading.member_id == member_id, Reading.person_id == person_id
         )
         .order_by(Revision.number.desc())
         .limit(1)
-    ).first()
-    return None if row is None else (row.revision_id, row.at)
+    )
 
 
 # --- inside ---------------------------------------------------------------------------------------
@@ -455,10 +463,7 @@ def last_read(session: Session, act: Act, *, letter_id: str) -> tuple[str, datet
 
 def _require_participant(session: Session, act: Act, campaign_id: str) -> None:
     """A member sees the letters of the campaigns it has joined, and no others."""
-    if act.is_staff:
-        return
-    joined = {one.member_id for one in campaigns.participants(session, campaign_id) if one.state == "joined"}
-    if act.member_id is None or act.member_id not in joined:
+    if not (act.is_staff or campaigns.has_joined(session, campaign_id, act.member_id)):
         raise NotFound
 
 
@@ -548,17 +553,19 @@ def _supplemented(session: Session, stored: Mapping[str, Any]) -> Supplemented:
 @db.once
 def _summaries(session: Session, letter_id: str) -> tuple[RevisionSummary, ...]:
     """The letter's revisions, newest first; their texts, of many pages, stay in the database."""
-    subject = db.json_field(session, Revision.document, "subject")
-    query = sa.select(
-        Revision.id, Revision.number, Revision.digest, subject, Revision.note, Revision.kind,
-        Revision.published_at,
-    ).where(Revision.letter_id == letter_id)  # fmt: skip
     return tuple(
         RevisionSummary(id_, letter_id, number, digest, json.loads(text), note, kind, at)
-        for id_, number, digest, text, note, kind, at in session.execute(
-            query.order_by(Revision.number.desc())
-        )
+        for id_, number, digest, text, note, kind, at in _without_texts(session, letter_id)
     )
+
+
+@db.prepared
+def _without_texts(letter_id: str) -> sa.Executable:
+    query = sa.select(
+        Revision.id, Revision.number, Revision.digest, db.json_field(Revision.document, "subject"),
+        Revision.note, Revision.kind, Revision.published_at,
+    )  # fmt: skip
+    return query.where(Revision.letter_id == letter_id).order_by(Revision.number.desc())
 
 
 def _revision(row: Revision) -> RevisionView:

@@ -38,7 +38,7 @@ def titles(session: Session, act: Act) -> tuple[LetterTitle, ...]:
         .group_by(Revision.letter_id)
         .subquery()
     )
-    subject = db.json_field(session, Revision.document, "subject")
+    subject = db.json_field(Revision.document, "subject")
     query = (
         sa.select(
             Letter.id,

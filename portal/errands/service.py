@@ -142,20 +142,23 @@ def errand(session: Session, act: Act, *, errand_id: str) -> ErrandView:
 def mine(session: Session, act: Act) -> tuple[ErrandView, ...]:
     """What this person asked for in this seat's name, the newest first."""
     require(act, Permission.errand_use)
-    return tuple(view_of(row) for row in session.scalars(_of(act).limit(MOST)))
+    return tuple(view_of(row) for row in session.scalars(_of(act.person_id, act.member_id).limit(MOST)))
 
 
 def unseen(session: Session, act: Act) -> tuple[ErrandView, ...]:
     """The person's errands that run, or whose end was not on the screen yet: one look into an index."""
-    return tuple(
-        view_of(row) for row in session.scalars(_of(act).where(Errand.seen_at.is_(None)).limit(_SHOWN))
-    )
+    return tuple(view_of(row) for row in _unseen(session, act.person_id, act.member_id))
 
 
-def _of(act: Act) -> sa.Select[Errand]:
+@db.prepared
+def _unseen(person_id: str | None, member_id: str | None) -> sa.Select[Errand]:
+    return _of(person_id, member_id).where(Errand.seen_at.is_(None)).limit(_SHOWN)
+
+
+def _of(person_id: str | None, member_id: str | None) -> sa.Select[Errand]:
     return (
         sa.select(Errand)
-        .where(Errand.person_id == act.person_id, Errand.member_id.is_not_distinct_from(act.member_id))
+        .where(Errand.person_id == person_id, Errand.member_id.is_not_distinct_from(member_id))
         .order_by(Errand.id.desc())
     )
 

@@ -18,7 +18,6 @@ from flask import (
     url_for,
 )
 from flask.typing import ResponseReturnValue
-from flask_babel import refresh
 from flask_login import current_user, login_user, logout_user
 
 from portal import db
@@ -33,6 +32,7 @@ from portal.web.requests import (
     SignedIn,
     SignInNeeded,
     current_act,
+    forget_language,
     keep_token,
     language,
     local_path,
@@ -63,8 +63,7 @@ def enter(entered: identity.Entered, name: str = "", email: str = "") -> None:
     if current_user.is_authenticated:  # who signs in anew ends the session this browser had
         db.run(identity.sign_out, current_act(), token=signed_in().token)
     session.clear()  # the language too: from now on the person's own choice counts
-    refresh()
-    g.pop("date_style", None)
+    forget_language()
     login_user(
         SignedIn(
             token=entered.token, session_id=entered.session_id, person_id=entered.person_id, person_name=name,

@@ -96,6 +96,7 @@ def live_passkeys(session: Session, person_id: str) -> list[Passkey]:
     return list(session.scalars(query.order_by(Passkey.id)))
 
 
+@db.once
 def held(session: Session, person_id: str) -> Factors:
     """What the person has."""
     person, app = session.get_one(Person, person_id), session.get(Totp, person_id)

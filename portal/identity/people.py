@@ -49,18 +49,24 @@ def _person_view(row: Person) -> PersonView:
     )  # fmt: skip
 
 
-_BY_ID: Final = sa.select(Person).where(Person.id.in_(sa.bindparam("ids", expanding=True)))
+@db.prepared
+def _by_id(ids: tuple[str, ...]) -> sa.Select[Person]:
+    return sa.select(Person).where(Person.id.in_(ids))
+
+
+@db.prepared
+def _by_address(key: str) -> sa.Select[Person]:
+    return sa.select(Person).where(Person.email_key == key)
 
 
 def people(session: Session, person_ids: Iterable[str]) -> Mapping[str, PersonView]:
     """People by id; unknown ids are left out. For other rooms; the caller decides who may see it."""
-    rows = session.scalars(_BY_ID, {"ids": list(person_ids)})
-    return {row.id: _person_view(row) for row in rows}
+    return {row.id: _person_view(row) for row in _by_id(session, tuple(person_ids))}
 
 
 def find_person(session: Session, email: str) -> PersonView | None:
     """Whoever signs in with this address, or None."""
-    row = session.scalars(sa.select(Person).where(Person.email_key == address_key(email))).first()
+    row = db.first(_by_address(session, address_key(email)))
     return None if row is None else _person_view(row)
 
 

@@ -9,6 +9,8 @@ that a form refused for another reason does not ask again. After NIST SP 800-63B
 
 from __future__ import annotations
 
+from datetime import datetime
+
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
@@ -16,14 +18,14 @@ from portal import db
 from portal.audit import log
 from portal.identity.checking import Answer, Purpose, ask, check
 from portal.identity.factors import about_factors, held
-from portal.identity.model import Person, SignInSession, StepUp
+from portal.identity.model import SignInSession, StepUp
 from portal.identity.sessions import (
-    IS_LIVE,
     Entered,
     SessionView,
     alive_with,
     factors_json,
     factors_of,
+    is_live,
     load_session,
     renew,
 )
@@ -88,25 +90,22 @@ def standing_proof(
     session: Session, act: Act, *, token: str, permission: Permission, about: str
 ) -> Proof | None:
     """The proof that this session's person gave for just this act, while it is fresh; else None."""
-    row = session.scalars(
-        sa.select(StepUp)
-        .join(SignInSession, SignInSession.id == StepUp.session_id)
-        .join(Person, Person.id == SignInSession.person_id)
-        .where(
-            *IS_LIVE,
-            StepUp.permission == permission.value,
-            StepUp.about == about,
-            StepUp.at > act.at - FRESH,
-        )
-        .order_by(StepUp.at.desc()),
-        alive_with(token, act.at),
-    ).first()
+    row = db.first(_given(session, permission.value, about, act.at - FRESH, *alive_with(token, act.at)))
     if row is not None:
         return Proof(permission, about, row.at, factors_of(row.factors))
     if permission is not Permission.factor_change:
         return None
     view = load_session(session, token, act.at, touch=False)
     return None if view is None else _from_the_sign_in(session, view, act, about)
+
+
+@db.prepared
+def _given(
+    permission: str, about: str, since: datetime, hashed: str, seen: datetime, begun: datetime
+) -> sa.Select[StepUp]:
+    whose = SignInSession.id == StepUp.session_id, is_live(hashed, seen, begun)
+    what = StepUp.permission == permission, StepUp.about == about, StepUp.at > since
+    return sa.select(StepUp).where(*whose, *what).order_by(StepUp.at.desc())
 
 
 def prove(token: str, permission: Permission, about: str, answer: Answer, act: Act) -> tuple[Proof, Entered]:

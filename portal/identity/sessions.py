@@ -142,10 +142,10 @@ def renew(session: Session, act: Act, *, token: str, factors: Sequence[Factor] =
 
     The age of the session stays. Raises `NotFound` for a session that has ended.
     """
-    found = _live(session, token, act.at, lock=True)
-    if found is None:
+    query = sa.select(SignInSession).where(is_live(*alive_with(token, act.at)))
+    row = session.scalar(query.with_for_update(of=SignInSession).execution_options(populate_existing=True))
+    if row is None:
         raise NotFound
-    row = found[0]
     kinds = {one.kind for one in factors}
     kept = [one for one in factors_of(row.factors) if one.kind not in kinds]
     row.factors = factors_json([*kept, *factors])
@@ -174,7 +174,7 @@ def token_state(session: Session, act: Act, *, token: str) -> TokenState:
     page was under way while another tab got the newer token. So the answer to it leaves the cookie alone
     (`portal.web.cookies`), where for a dead one it may be written anew.
     """
-    if _live(session, token, act.at) is not None:
+    if _live(session, *alive_with(token, act.at)):
         return TokenState.live
     row = session.scalar(
         sa.select(SignInSession.id).where(
@@ -186,22 +186,21 @@ def token_state(session: Session, act: Act, *, token: str) -> TokenState:
     return TokenState.dead if row is None else TokenState.superseded
 
 
-IS_LIVE: Final = (
-    SignInSession.token_hash == sa.bindparam("token_hash"),
-    SignInSession.revoked_at.is_(None),
-    SignInSession.last_seen_at >= sa.bindparam("seen_since"),
-    SignInSession.created_at >= sa.bindparam("begun_since"),
-    Person.disabled_at.is_(None),
-)
-"""That a session and its person may go on; `alive_with` gives the parameters. Put together once for all."""
-_LIVE: Final = (
-    sa.select(SignInSession, Person).join(Person, Person.id == SignInSession.person_id).where(*IS_LIVE)
-)
+def alive_with(token: str, at: datetime) -> tuple[str, datetime, datetime]:
+    """The arguments of `is_live` for the session with this token at the time *at*."""
+    return token_hash(token), at - IDLE, at - ABSOLUTE
 
 
-def alive_with(token: str, at: datetime) -> dict[str, Any]:
-    """The parameters of `IS_LIVE` for the session with this token at the time *at*."""
-    return {"token_hash": token_hash(token), "seen_since": at - IDLE, "begun_since": at - ABSOLUTE}
+def is_live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.ColumnElement[bool]:
+    """That a session and its person may go on (for this room)."""
+    return sa.and_(
+        SignInSession.token_hash == hashed,
+        SignInSession.revoked_at.is_(None),
+        SignInSession.last_seen_at >= seen_since,
+        SignInSession.created_at >= begun_since,
+        Person.id == SignInSession.person_id,
+        Person.disabled_at.is_(None),
+    )
 
 
 def sign_out(session: Session, act: Act, *, token: str) -> None:
@@ -209,15 +208,11 @@ def sign_out(session: Session, act: Act, *, token: str) -> None:
     revoke(session, act, SignInSession.token_hash == token_hash(token))
 
 
-def _live(
-    session: Session, token: str, at: datetime, *, lock: bool = False
-) -> tuple[SignInSession, Person] | None:
-    """The row of a live session with its person, who may sign in; or None."""
-    query = _LIVE
-    if lock:
-        query = query.with_for_update(of=SignInSession).execution_options(populate_existing=True)
-    found = session.execute(query, alive_with(token, at)).first()
-    return None if found is None else (found[0], found[1])
+@db.prepared
+def _live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.Executable:
+    """The columns of a live session, and those of its person that pages need."""
+    person = Person.name, Person.email, Person.language, Person.calendar, Person.timezone, Person.appearance
+    return sa.select(SignInSession, *person).where(is_live(hashed, seen_since, begun_since))
 
 
 def load_session(session: Session, token: str, at: datetime, *, touch: bool = True) -> SessionView | None:
@@ -228,21 +223,20 @@ def load_session(session: Session, token: str, at: datetime, *, touch: bool = Tr
     the session was used (a GET may change that much, DESIGN §3.9). Where that cannot be written down, the
     session ends the sooner, and pages can be read all the same: on a full disk nothing else is left.
     """
-    found = _live(session, token, at)
-    if found is None:
+    row = db.first(_live(session, *alive_with(token, at)))
+    if row is None:
         return None
-    row, person = found
     if touch and at - row.last_seen_at >= _TOUCH:
         try:
             db.run(_touch, system_act(at), session_id=row.id)
         except (DBAPIError, Busy):
             logging.getLogger(__name__).exception("it is not written down that a session was used")
-    return _session_view(row, person)
+    return _session_view(row, person=row)
 
 
 def _session_view(row: SignInSession, person: Person) -> SessionView:
     return SessionView(
-        row.id, person.id, person.name, person.email, person.language, row.seat_id, row.created_at,
+        row.id, row.person_id, person.name, person.email, person.language, row.seat_id, row.created_at,
         row.last_seen_at, factors_of(row.factors), row.address, row.user_agent, person.calendar,
         person.timezone, person.appearance,
     )  # fmt: skip

@@ -13,6 +13,7 @@ from __future__ import annotations
 import unicodedata
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final
 
 from babel.lists import format_list
@@ -99,6 +100,7 @@ def _scripts(text: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(found))
 
 
+@lru_cache(maxsize=4_096)
 def name_language(name: str, given: str = "") -> str:
     """The tag to mark *name* with (its ``lang``): *given* where that language is written in its script.
 

@@ -54,7 +54,8 @@ def text_in(texts: Mapping[str, Any] | None, language: str) -> Any:
 
 
 @lru_cache(maxsize=32)
-def _catalogue(language: str) -> gettext.NullTranslations:
+def catalogue(language: str) -> gettext.NullTranslations:
+    """The translations into *language*; what it lacks stays English."""
     code = language.replace("-", "_")
     return gettext.translation("messages", str(TRANSLATIONS), languages=[code], fallback=True)
 
@@ -73,11 +74,11 @@ class Sentence:
 
     def render(self, language: str) -> str:
         """The text in *language*; in English where that language has no translation."""
-        catalogue = _catalogue(language)
+        words = catalogue(language)
         if self.plural is not None and self.n is not None:
-            text = catalogue.ngettext(self.msgid, self.plural, self.n)
+            text = words.ngettext(self.msgid, self.plural, self.n)
         else:
-            text = catalogue.gettext(self.msgid)
+            text = words.gettext(self.msgid)
         values = {
             key: value.render(language) if isinstance(value, Sentence) else value
             for key, value in self.params.items()

@@ -292,6 +292,7 @@ def issue_of_letter(session: Session, letter_id: str) -> IssueView | None:
     return view_of(session, row) if row else None
 
 
+@db.once
 def issues_of_campaign(session: Session, campaign_id: str) -> tuple[IssueView, ...]:
     """The campaign's issues, oldest first. Access is the caller's."""
     rows = session.scalars(
@@ -400,6 +401,7 @@ def by_reference(session: Session, reference: str) -> RegisterEntry | None:
     return replace(entry, end_reason=None, projection={}, withdrawn=Withdrawn(), sequel=Sequel())
 
 
+@db.once
 def public_letters(session: Session) -> tuple[PublicLetter, ...]:
     """The letters that were published, the newest first (also those withdrawn since: nothing is erased)."""
     rows = session.execute(

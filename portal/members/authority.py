@@ -290,8 +290,9 @@ def _evidence(row: AuthorityFile) -> EvidenceView:
     return EvidenceView(row.id, row.name, row.media_type, row.size, row.sha256, row.added_at)
 
 
-def _files_of(session: Session, claim_id: str) -> Sequence[AuthorityFile]:
-    return session.scalars(sa.select(AuthorityFile).where(AuthorityFile.authority_id == claim_id)).all()
+@db.prepared
+def _files_of(claim_id: str) -> sa.Select[AuthorityFile]:
+    return sa.select(AuthorityFile).where(AuthorityFile.authority_id == claim_id)
 
 
 def _require_reader(act: Act, row: Seat) -> None:
@@ -342,8 +343,12 @@ def count_waiting(session: Session, act: Act) -> int:
     """How many claims wait for this act's decision; 0 for who decides none."""
     if not act.may(Permission.authority_verify):
         return 0
-    query = sa.select(sa.func.count()).select_from(_waiting().subquery())
-    return session.scalar(query) or 0
+    return _count_waiting(session)
+
+
+@db.once
+def _count_waiting(session: Session) -> int:
+    return session.scalar(sa.select(sa.func.count()).select_from(_waiting().subquery())) or 0
 
 
 def _waiting() -> sa.Select[Any]:
@@ -374,14 +379,14 @@ def hold_seat(session: Session, act: Act, *roles: Role) -> SeatView | None:
     Whoever withdraws the authority, or ends the seat, waits for the lock or made this wait: an act is either
     before that, or it is refused. For rooms in which people bind.
     """
-    query = sa.select(Seat).where(
-        Seat.person_id == act.person_id, Seat.member_id == act.member_id, Seat.ended_at.is_(None)
-    )
-    row = session.scalars(query.with_for_update().execution_options(populate_existing=True)).first()
-    if row is None:
-        return None
-    found = seat_views(session, [row])[0]
-    return found if found.roles & set(roles) else None
+    found = db.first(seat_views(session, _held(session, act.person_id, act.member_id)))
+    return found if found is not None and found.roles & set(roles) else None
+
+
+@db.prepared
+def _held(person_id: str | None, member_id: str | None) -> sa.Select[Seat]:
+    whose = Seat.person_id == person_id, Seat.member_id.is_not_distinct_from(member_id)
+    return sa.select(Seat).where(*whose, Seat.ended_at.is_(None)).with_for_update()
 
 
 def authority_record(session: Session, standing: Standing) -> dict[str, Any]:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.identity import service as identity
 from portal.kernel.act import Act, new_id
@@ -28,14 +28,11 @@ class OfSeat:
     waiting: Authority | None = None
 
 
-_OPEN_OF: Final = sa.select(Authority).where(
-    Authority.seat_id.in_(sa.bindparam("seats", expanding=True)), Authority.state.in_(OPEN)
-)
-
-
-def open_claims(session: Session, seat_ids: Iterable[str]) -> Sequence[Authority]:
+@db.prepared
+def open_claims(seat_ids: tuple[str, ...]) -> sa.Select[Authority]:
     """The claims of these seats that are verified, or wait."""
-    return session.scalars(_OPEN_OF, {"seats": list(seat_ids)}).all()
+    is_open = sa.or_(*(Authority.state == one for one in OPEN))
+    return sa.select(Authority).where(Authority.seat_id.in_(seat_ids), is_open)
 
 
 def by_seat(rows: Sequence[Authority], names: Mapping[str, str]) -> Mapping[str, OfSeat]:

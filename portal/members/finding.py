@@ -54,13 +54,24 @@ def seats_of_people(
 def with_signatory(session: Session, act: Act, *, member_ids: Iterable[str] | None = None) -> frozenset[str]:
     """Which members (of *member_ids*, or of all) have somebody who may sign off, verified."""
     require(act, Permission.member_read)
-    verified = sa.select(Authority.seat_id).where(Authority.state == AuthorityState.verified)
-    query = sa.select(Seat).where(Seat.ended_at.is_(None), Seat.member_id.is_not(None), Seat.id.in_(verified))
-    if member_ids is not None:
-        query = query.where(Seat.member_id.in_(list(member_ids)))
-    seats = [seat for seat in session.scalars(query) if Role.signatory.value in seat.roles]
-    views = seat_views(session, seats)
+    rows = _verified(session) if member_ids is None else _verified_at(session, tuple(member_ids))
+    views = seat_views(session, [seat for seat in rows if Role.signatory.value in seat.roles])
     return frozenset(view.member_id for view in views if view.member_id and Role.signatory in view.roles)
+
+
+def _with_authority(whose: sa.ColumnElement[bool]) -> sa.Select[Seat]:
+    verified = sa.exists().where(Authority.seat_id == Seat.id, Authority.state == AuthorityState.verified)
+    return sa.select(Seat).where(whose, Seat.ended_at.is_(None), verified)
+
+
+@db.prepared
+def _verified() -> sa.Select[Seat]:
+    return _with_authority(Seat.member_id.is_not(None))
+
+
+@db.prepared
+def _verified_at(member_ids: tuple[str, ...]) -> sa.Select[Seat]:
+    return _with_authority(Seat.member_id.in_(member_ids))
 
 
 def _visible(act: Act) -> list[sa.ColumnElement[bool]]:

@@ -41,24 +41,23 @@ def spec(categories: Collection[str], countries: Collection[str]) -> Spec:
 
 
 def arranged(
-    wanted: Wanted, found: Iterable[MemberView], language: str, *, can_sign: Collection[str] | None
+    wanted: Wanted, found: Iterable[MemberView], *, can_sign: Collection[str] | None
 ) -> tuple[MemberView, ...]:
-    """*found* in the order asked for; names in that of readings, in English in that of Latin names.
+    """*found*, which is in the order of names, in the order asked for.
 
     *can_sign*: ids of members with a signatory, needed where that is filtered by.
     """
     country, signatory = wanted.of("country"), wanted.of("signatory")
-    chosen = [
-        one
-        for one in found
-        if country in {"", one.country}
-        and (not signatory or (one.id in (can_sign or ())) == (signatory == "yes"))
-    ]
-    views = ordered(chosen, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
-    by_reading = ordered(chosen, OrderRule.gojuon) if wanted.sort == "reading" else ()
-    place = {one.id: number for number, one in enumerate(by_reading or views)}
+    views = tuple(found)
+    if country:
+        views = tuple(one for one in views if one.country == country)
+    if signatory:
+        views = tuple(one for one in views if (one.id in (can_sign or ())) == (signatory == "yes"))
+    if wanted.sort == "name":
+        return views[::-1] if wanted.descending else views
+    by_reading = ordered(views, OrderRule.gojuon) if wanted.sort == "reading" else ()
+    place = {one.id: number for number, one in enumerate(by_reading)}
     keys: dict[str, Callable[[MemberView], Any]] = {
-        "name": lambda one: place[one.id],
         "reading": lambda one: place[one.id] if one.reading else None,
         "category": lambda one: folding.fold_latin(one.category) or one.category,
         "country": lambda one: one.country,

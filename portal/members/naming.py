@@ -11,6 +11,7 @@ from __future__ import annotations
 import unicodedata
 from collections.abc import Iterable, Mapping, Sequence
 from enum import StrEnum
+from functools import lru_cache
 from typing import Any, Final, Protocol, TypeVar
 
 from portal.kernel.folding import fold_latin, is_kana, katakana, signs
@@ -52,6 +53,7 @@ _LEGAL_FORMS: Final = (
 """Not part of the name where names are ordered, wherever a reading was given with them."""
 
 
+@lru_cache(maxsize=8_192)
 def _reading_key(reading: str) -> tuple[str, tuple[int, ...], tuple[int, ...]]:
     text = "".join(
         c for c in katakana(reading) if c.isalnum() or is_kana(c) or unicodedata.category(c) == "Mn"
@@ -115,6 +117,11 @@ def ordered(members: Iterable[M], rule: OrderRule | str, *, categories: Sequence
     return tuple(sorted(members, key=key))
 
 
+def looked_up_in(language: str) -> OrderRule:
+    """How a reader of *language* looks names up: 五十音順, or by the Latin name."""
+    return OrderRule.gojuon if language == "ja" else OrderRule.alphabetical
+
+
 def _gojuon_key(member: Nameable) -> tuple[Any, ...]:
     reading = _kana_reading(member)
     if reading:
@@ -136,6 +143,7 @@ def _alphabetical_key(member: Nameable) -> tuple[Any, ...]:
     return (*_latin_key(name), _reading_key(member.reading) if member.reading else ("", (), ()), name)
 
 
+@lru_cache(maxsize=8_192)
 def _latin_key(name: str) -> tuple[int, str]:
     folded = fold_latin(name)
     return (_script(folded[0]) if folded else 4, folded)

@@ -11,6 +11,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.identity.addresses import address_key, address_problem
 from portal.kernel.act import Act, Permission, Role, about_of
@@ -96,18 +97,22 @@ def invitation_tasks(session: Session, act: Act) -> tuple[InvitationView, ...]:
     """
     if not act.may(Permission.invitation_send):
         return ()
-    where = [
-        sa.or_(
-            Invitation.state == InvitationState.pending,
-            sa.and_(
-                Invitation.state.in_([InvitationState.redirected, InvitationState.declined]),
-                Invitation.settled_at.is_(None),
-            ),
-        )
-    ]
+    if not _any_unsettled(session):
+        return ()
+    where = [_unsettled()]
     if not act.is_staff:
         where.append(Invitation.member_id == (act.member_id or ""))
     elif not act.roles & {Role.administrator, Role.system}:
         where.append(Invitation.member_id.is_not(None))
     rows = session.scalars(sa.select(Invitation).where(*where).order_by(Invitation.id))
     return tuple(view for view in views_of(session, rows) if view.waits_for_us)
+
+
+def _unsettled() -> sa.ColumnElement[bool]:
+    answered = Invitation.state.in_([InvitationState.redirected, InvitationState.declined])
+    return (Invitation.state == InvitationState.pending) | (answered & Invitation.settled_at.is_(None))
+
+
+@db.prepared
+def _any_unsettled() -> sa.Executable:
+    return sa.select(Invitation.id).where(_unsettled()).limit(1)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import unicodedata
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -17,6 +17,7 @@ from portal.kernel.errors import Conflict, Invalid, NotFound, Stale
 from portal.kernel.sentence import Sentence, say
 from portal.members import tables
 from portal.members.model import Association, Member, MemberKind, Merged
+from portal.members.naming import OrderRule, ordered
 from portal.members.values import AssociationView, MemberView, RollMember, original_language
 
 # --- the association ------------------------------------------------------------------------------
@@ -32,7 +33,7 @@ def association(session: Session) -> AssociationView:
 
 def find_association(session: Session, _act: Act | None) -> AssociationView | None:
     """The association, or None before it was entered (for the frame around pages)."""
-    row = session.get(Association, 1)
+    row = db.row(session, Association, 1)
     if row is None:
         return None
     return AssociationView(
@@ -241,10 +242,23 @@ def get_member(session: Session, act: Act, *, member_id: str) -> MemberView:
 
 
 def list_members(
-    session: Session, act: Act, *, search: str = "", category: str = "", with_left: bool = False
+    session: Session,
+    act: Act,
+    *,
+    search: str = "",
+    category: str = "",
+    with_left: bool = False,
+    order: OrderRule | None = None,
 ) -> tuple[MemberView, ...]:
-    """The registry by reading, then name; *search* finds parts of names, readings, codes, in any script."""
+    """The registry in an *order*, else by reading; *search* finds parts of names, readings and codes."""
     require(act, Permission.member_read)
+    ask = _listed if search else db.once(_listed)  # no copy of the registry is kept for each word typed
+    return ask(session, search, category, order, with_left=with_left)
+
+
+def _listed(
+    session: Session, search: str, category: str, order: OrderRule | None, *, with_left: bool
+) -> tuple[MemberView, ...]:
     query = sa.select(Member).order_by(Member.reading, Member.id)
     if not with_left:
         query = query.where(Member.left_at.is_(None))
@@ -253,19 +267,25 @@ def list_members(
         query = query.where(db.holds(Member.search_key, folding.asked(search) or ((),)))
     if category:
         query = query.where(Member.category == category)
-    return tuple(member_view(row) for row in session.scalars(query))
+    found = tuple(member_view(row) for row in session.scalars(query))
+    return found if order is None else ordered(found, order)
 
 
 def categories(session: Session, act: Act) -> tuple[str, ...]:
     """The categories in use, sorted."""
     require(act, Permission.member_read)
-    return tuple(session.scalars(sa.select(Member.category).distinct().order_by(Member.category)))
+    return tuple(sorted({row.category for row in _in_use(session)}))
 
 
 def countries(session: Session, act: Act) -> tuple[str, ...]:
     """The countries that members are in, sorted."""
     require(act, Permission.member_read)
-    return tuple(session.scalars(sa.select(Member.country).distinct().order_by(Member.country)))
+    return tuple(sorted({row.country for row in _in_use(session)}))
+
+
+@db.prepared
+def _in_use() -> sa.Executable:
+    return sa.select(Member.category, Member.country).distinct()
 
 
 # --- for other rooms ------------------------------------------------------------------------------
@@ -279,15 +299,17 @@ def member(session: Session, member_id: str) -> MemberView:
     return member_view(row)
 
 
-_BY_ID: Final = sa.select(Member).where(Member.id.in_(sa.bindparam("ids", expanding=True)))
+@db.prepared
+def _by_id(ids: tuple[str, ...]) -> sa.Select[Member]:
+    return sa.select(Member).where(Member.id.in_(ids))
 
 
 def members(session: Session, member_ids: Iterable[str]) -> Mapping[str, MemberView]:
     """Members by id; unknown ids are left out."""
     ids = list(member_ids)
     found: dict[str, MemberView] = {}
-    for start in range(0, len(ids), 500):  # SQLite allows 32,766 parameters; batches keep plans small
-        rows = session.scalars(_BY_ID, {"ids": ids[start : start + 500]})
+    for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters
+        rows = _by_id(session, tuple(ids[start : start + 5_000]))
         found.update((row.id, member_view(row)) for row in rows)
     return found
 

@@ -40,7 +40,7 @@ END: Final = "end"
 def seat_views(session: Session, rows: Iterable[Seat]) -> tuple[SeatView, ...]:
     """The frozen values of rows (for this room)."""
     seats = list(rows)
-    claimed = claims.open_claims(session, [seat.id for seat in seats])
+    claimed = claims.open_claims(session, tuple(seat.id for seat in seats))
     verifiers = {row.verified_by for row in claimed if row.verified_by}
     people = identity.people(session, {seat.person_id for seat in seats} | verifiers)
     names = member_names(session, {seat.member_id for seat in seats if seat.member_id})
@@ -62,14 +62,34 @@ def seat_views(session: Session, rows: Iterable[Seat]) -> tuple[SeatView, ...]:
     return tuple(views)
 
 
-_OF_PERSON: Final = (
-    sa.select(Seat).where(Seat.person_id == sa.bindparam("person"), Seat.ended_at.is_(None)).order_by(Seat.id)
-)
+def _live(*which: sa.ColumnElement[bool]) -> sa.Select[Seat]:
+    return sa.select(Seat).where(*which, Seat.ended_at.is_(None)).order_by(Seat.id)
+
+
+@db.prepared
+def _of_person(person_id: str) -> sa.Select[Seat]:
+    return _live(Seat.person_id == person_id)
+
+
+@db.prepared
+def _of_members(member_ids: tuple[str, ...]) -> sa.Select[Seat]:
+    return _live(Seat.member_id.in_(member_ids))
+
+
+@db.prepared
+def _of_association() -> sa.Select[Seat]:
+    return _live(Seat.member_id.is_(None))
+
+
+@db.prepared
+def _seated_at(member_id: str) -> sa.Executable:
+    seats = _live(Seat.member_id == member_id, Member.id == Seat.member_id)
+    return seats.with_only_columns(Seat.id, Seat.person_id, Member.names)
 
 
 def seats_of(session: Session, person_id: str) -> tuple[SeatView, ...]:
     """The live seats of a person, oldest first."""
-    return seat_views(session, session.scalars(_OF_PERSON, {"person": person_id}))
+    return seat_views(session, _of_person(session, person_id))
 
 
 def seat_for_session(session: Session, person_id: str, seat_id: str | None) -> tuple[SeatView | None, int]:
@@ -121,13 +141,7 @@ def live_seats(session: Session, member_id: str | None, *roles: Role) -> tuple[S
 
 def recipients(session: Session, member_id: str) -> tuple[Recipient, ...]:
     """Everybody with a live seat at a member whose account is not disabled: those that `live_seats` gives."""
-    query = (
-        sa.select(Seat.id, Seat.person_id, Member.names)
-        .join(Member, Member.id == Seat.member_id)
-        .where(Seat.member_id == member_id, Seat.ended_at.is_(None))
-        .order_by(Seat.id)
-    )
-    found = session.execute(query).all()
+    found = _seated_at(session, member_id)
     people = identity.people(session, {person_id for _id, person_id, _names in found})
     return tuple(
         Recipient(seat_id, one.email, one.language, one.name, names)
@@ -143,8 +157,7 @@ def live_seats_of(
     ids = sorted(set(member_ids))
     rows: list[Seat] = []
     for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters
-        query = sa.select(Seat).where(Seat.member_id.in_(ids[start : start + 5_000]), Seat.ended_at.is_(None))
-        rows += session.scalars(query.order_by(Seat.id))
+        rows += _of_members(session, tuple(ids[start : start + 5_000]))
     seats = [seat for seat in seat_views(session, rows) if not roles or seat.roles & set(roles)]
     found: dict[str, tuple[SeatView, ...]] = {}
     for seat in seats:
@@ -155,8 +168,8 @@ def live_seats_of(
 
 def _with_the_resting(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
     """As `live_seats`, with those of people whose account is disabled: such seats rest."""
-    query = sa.select(Seat).where(Seat.member_id == member_id, Seat.ended_at.is_(None)).order_by(Seat.id)
-    return seat_views(session, session.scalars(query))
+    rows = _of_association(session) if member_id is None else _of_members(session, (member_id,))
+    return seat_views(session, rows)
 
 
 def require_seats(

@@ -15,6 +15,7 @@ from portal.kernel.sentence import say, say_n
 from portal.members import account_views, answering, authority_views, following, listed, sister_views  # noqa: F401 - pages register themselves
 from portal.members import service as members
 from portal.members.forms import AssociationForm, ConfirmForm, ImportForm, MemberForm
+from portal.members.naming import looked_up_in
 from portal.members.tables import problems_of
 from portal.members.views import bp
 from portal.web import tables
@@ -34,10 +35,10 @@ def index() -> ResponseReturnValue:
     """The registry: looked through, filtered, sorted, chosen from."""
     act = current_act()
     table, found = _listed(act)
-    page, pages, first = tables.cut(len(found), table.wanted.page, table.spec.size)
-    shown = found[first : first + table.spec.size]
+    page = tables.paged(table.spec, table.wanted, found)
+    shown = page.rows
     return render_template(
-        "members/index.html", members=shown, table=table.of(tables.Slice(shown, page, pages, len(found))),
+        "members/index.html", members=shown, table=table.of(page),
         signatories=db.read(members.with_signatory, act, member_ids=[one.id for one in shown]),
         can=_can(), may_ask=act.may(Permission.campaign_invite),
     )  # fmt: skip
@@ -48,9 +49,15 @@ def _listed(act: Act) -> tuple[Listing, tuple[members.MemberView, ...]]:
     spec = listed.spec(db.read(members.categories, act), db.read(members.countries, act))
     table = listing(spec)
     wanted = table.wanted
-    found = db.read(members.list_members, act, search=wanted.text, category=wanted.of("category"))
+    found = db.read(
+        members.list_members,
+        act,
+        search=wanted.text,
+        category=wanted.of("category"),
+        order=looked_up_in(language()),
+    )
     can_sign = db.read(members.with_signatory, act) if wanted.of("signatory") else None
-    return table, listed.arranged(wanted, found, language(), can_sign=can_sign)
+    return table, listed.arranged(wanted, found, can_sign=can_sign)
 
 
 @route(bp, "/members.csv", Permission.member_read)

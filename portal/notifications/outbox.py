@@ -135,7 +135,7 @@ def forget(session: Session, *, before: datetime) -> int:
     So the proof that a company was told of a vote lasts as long as anybody is written to about the dispute.
     That an address was given up is told as long as anything that went there before.
     """
-    campaign = db.json_field(session, Message.context, "campaign_id")
+    campaign = db.json_field(Message.context, "campaign_id")
     going_on = sa.select(campaign).where(Message.created_at >= before, campaign.is_not(None))
     older = aliased(Message)
     sent_before = sa.exists().where(older.recipient == Message.recipient, older.id < Message.id)
@@ -165,7 +165,7 @@ def forget_to(session: Session, addresses: Iterable[str]) -> None:
 
 def given_up(session: Session, person_id: str) -> frozenset[str]:
     """Addresses that were told that this person has another one now (`ADDRESS_CHANGED`). For other rooms."""
-    named = db.json_field(session, Message.context, "person_id").in_([person_id, f'"{person_id}"'])
+    named = db.json_field(Message.context, "person_id").in_([person_id, f'"{person_id}"'])
     told = sa.select(Message.recipient).where(Message.template == ADDRESS_CHANGED, named)
     return frozenset(session.scalars(told))
 
@@ -288,6 +288,7 @@ class Latest:
     state: str
 
 
+@db.once
 def latest_of_campaign(session: Session, campaign_id: str, *, since: datetime) -> Mapping[str, Latest]:
     """The newest message to each seat, by its id, of those that tell of the campaign.
 
@@ -295,7 +296,7 @@ def latest_of_campaign(session: Session, campaign_id: str, *, since: datetime) -
     when the campaign began. One statement, however many members there are.
     """
     seat = sa.func.substr(Message.key, sa.func.length(Message.key) - 31)
-    named = db.json_field(session, Message.context, "campaign_id")
+    named = db.json_field(Message.context, "campaign_id")
     newest = (
         sa.select(sa.func.max(Message.id).label("id"))
         .where(Message.created_at >= since, named.in_([campaign_id, f'"{campaign_id}"']))

@@ -281,12 +281,22 @@ def placed_by(session: Session, line: RollEntry, key: str) -> ReceiptView | None
     """The receipt of the act that this very form placed before, if it did (for this room)."""
     if not 8 <= len(key) <= 64:
         raise Invalid([Problem("key", say("Load the page again and send the form once more."))])
-    row = session.scalars(
-        sa.select(Signoff).where(
-            Signoff.round_id == line.round_id, Signoff.member_id == line.member_id, Signoff.key == key
-        )
-    ).one_or_none()
+    row = db.first(_of_form(session, line.round_id, line.member_id, key))
     return None if row is None else receipt_of(session, row)
+
+
+@db.prepared
+def _of_form(round_id: str, member_id: str, key: str) -> sa.Select[Signoff]:
+    return sa.select(Signoff).where(
+        Signoff.round_id == round_id, Signoff.member_id == member_id, Signoff.key == key
+    )
+
+
+@db.prepared
+def _last_sequence(round_id: str, member_id: str) -> sa.Executable:
+    return sa.select(sa.func.max(Signoff.sequence)).where(
+        Signoff.round_id == round_id, Signoff.member_id == member_id
+    )
 
 
 def place(
@@ -310,11 +320,7 @@ def place(
 
     *recorded* is for `recording`, which tells the member in other words.
     """
-    last = session.scalar(
-        sa.select(sa.func.max(Signoff.sequence)).where(
-            Signoff.round_id == view.id, Signoff.member_id == line.member_id
-        )
-    )
+    (last,) = _last_sequence(session, view.id, line.member_id)[0]
     signoff_id, sequence = new_id(), (last or 0) + 1
     consents = None if given is None else given.as_json()
     document = receipts.signoff_act(

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.drafting import service as drafting
 from portal.drafting.document import check_text
 from portal.kernel.act import Act
@@ -73,7 +74,7 @@ def roll_line_of(session: Session, act: Act, row: Round) -> RollEntry:
     """The acting member's line of the roll. Raises `NotFound`, `Forbidden` for the association."""
     if act.member_id is None:
         raise Forbidden(say("Sign-offs are the members’; the association cannot place one."))
-    line = session.get(RollEntry, (row.id, act.member_id))
+    line = db.row(session, RollEntry, row.id, act.member_id)
     if line is None:
         raise NotFound(say("Your company is not on the roll of this vote."))
     return line

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from datetime import datetime
 
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.kernel.act import Act
 from portal.signoffs import counting
 from portal.signoffs.coalition import Backer, Work, computed, fields, in_words
 from portal.signoffs.consents import Listing, Naming
-from portal.signoffs.model import Visibility
+from portal.signoffs.model import RollEntry, Visibility
 from portal.signoffs.values import RollLine, RoundView, SignoffView
 
 
@@ -26,8 +28,7 @@ def as_it_stands(
     if wanted is None:
         return {}
     reader = None if act.is_staff else act.member_id
-    lines = {line.member_id: line for line in counting.roll(session, view.id)}
-    stand = counting.standing(session, view.id, act.at)
+    lines, stand = _known_to(session, view, reader, act.at)
     approving = {one.member_id: one for one in counting.signed(view.rule, stand)}
     total: int | None = len(approving)
     if reader is not None:
@@ -45,6 +46,19 @@ def as_it_stands(
     words = fields((line.category for line in named), languages)
     said = computed(wanted, total, [_backer(line) for line in named], works, words)
     return {language: in_words(said, language) for language in languages}
+
+
+def _known_to(
+    session: Session, view: RoundView, reader: str | None, at: datetime
+) -> tuple[Mapping[str, RollLine], Mapping[str, SignoffView]]:
+    """The roll and the standing answers; for a reader who is shown nothing of others, its own alone."""
+    if reader is None or view.visibility is not Visibility.nothing:
+        lines = {line.member_id: line for line in counting.roll(session, view.id)}
+        return lines, counting.standing(session, view.id, at)
+    own = db.row(session, RollEntry, view.id, reader)
+    return {reader: counting.roll_line(own)} if own else {}, counting.standing_of(
+        session, view.id, reader, at
+    )
 
 
 def _backer(line: RollLine) -> Backer:

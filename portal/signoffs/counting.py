@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -39,34 +39,66 @@ from portal.signoffs.values import (
     SignoffView,
 )
 
-# Asked at every look at a vote, and putting a statement together takes longer than answering it.
-_ROUND: Final = sa.bindparam("round", type_=db.Id)
-_ROLL: Final = sa.select(RollEntry).where(RollEntry.round_id == _ROUND).order_by(RollEntry.member_id)
-_AMENDMENTS: Final = (
-    sa.select(Amendment, Correction.reason)
-    .join(Correction, Correction.id == Amendment.correction_id)
-    .where(Amendment.round_id == _ROUND)
-    .order_by(Amendment.number)
-)
-_LATEST: Final = (
-    sa.select(Signoff.member_id, sa.func.max(Signoff.sequence).label("sequence"))
-    .where(Signoff.round_id == _ROUND)
-    .group_by(Signoff.member_id)
-    .subquery()
-)
-_ANSWERS: Final = (
-    sa.select(Signoff)
-    .join(_LATEST, (Signoff.member_id == _LATEST.c.member_id) & (Signoff.sequence == _LATEST.c.sequence))
-    .where(Signoff.round_id == _ROUND)
-    .order_by(Signoff.member_id)
-)
+_EVER: Final = datetime.min.replace(tzinfo=UTC)
+
+
+@db.prepared
+def _roll(round_id: str) -> sa.Select[RollEntry]:
+    return sa.select(RollEntry).where(RollEntry.round_id == round_id).order_by(RollEntry.member_id)
+
+
+@db.prepared
+def _amendments(round_id: str) -> sa.Executable:
+    query = sa.select(Amendment, Correction.reason).join(Correction, Correction.id == Amendment.correction_id)
+    return query.where(Amendment.round_id == round_id).order_by(Amendment.number)
+
+
+@db.prepared
+def _acts(round_id: str) -> sa.Select[Signoff]:
+    return (
+        sa.select(Signoff).where(Signoff.round_id == round_id).order_by(Signoff.member_id, Signoff.sequence)
+    )
+
+
+@db.prepared
+def _acts_of(round_id: str, member_id: str) -> sa.Select[Signoff]:
+    query = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
+    return query.order_by(Signoff.sequence)
+
+
+@db.prepared
+def _latest_acts(round_id: str) -> sa.Select[Signoff]:
+    latest = (
+        sa.select(Signoff.member_id, sa.func.max(Signoff.sequence).label("sequence"))
+        .where(Signoff.round_id == round_id)
+        .group_by(Signoff.member_id)
+        .subquery()
+    )
+    return (
+        sa.select(Signoff)
+        .join(latest, (Signoff.member_id == latest.c.member_id) & (Signoff.sequence == latest.c.sequence))
+        .where(Signoff.round_id == round_id)
+        .order_by(Signoff.member_id)
+    )
+
+
+@db.prepared
+def _rounds(letter_id: str) -> sa.Select[Round]:
+    return sa.select(Round).where(Round.letter_id == letter_id).order_by(Round.number.desc())
+
+
+def round_row(session: Session, round_id: str) -> Round:
+    """The round's row, to be read only (for this room). Raises `NotFound`."""
+    row = db.row(session, Round, round_id)
+    if row is None:
+        raise NotFound
+    return row
 
 
 @db.once
 def roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
     """The frozen roll, by member id."""
-    rows = session.scalars(_ROLL, {"round": round_id})
-    return tuple(roll_line(row) for row in rows)
+    return tuple(roll_line(row) for row in _roll(session, round_id))
 
 
 def rounds_on_roll(session: Session, member_id: str) -> frozenset[str]:
@@ -95,10 +127,7 @@ def roll_line(row: RollEntry) -> RollLine:
 @db.once
 def history(session: Session, round_id: str, member_id: str | None = None) -> tuple[SignoffView, ...]:
     """Every act of the round (of one member), in its order."""
-    query = sa.select(Signoff).where(Signoff.round_id == round_id)
-    if member_id is not None:
-        query = query.where(Signoff.member_id == member_id)
-    rows = session.scalars(query.order_by(Signoff.member_id, Signoff.sequence)).all()
+    rows = _acts(session, round_id) if member_id is None else _acts_of(session, round_id, member_id)
     return signoff_views(session, rows)
 
 
@@ -140,14 +169,22 @@ def reservation_view(row: Reservation) -> ReservationView:
 @db.once
 def amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
     """The editorial corrections that joined the round, oldest first."""
-    rows = session.execute(_AMENDMENTS, {"round": round_id})
     return tuple(
         AmendmentView(
             row.id, row.number, row.before_id, row.before_digest, row.revision_id, row.revision_digest,
-            reason, row.at, row.object_until,
+            row.reason, row.at, row.object_until,
         )
-        for row, reason in rows
+        for row in _amendments(session, round_id)
     )  # fmt: skip
+
+
+def turned(session: Session, round_id: str, at: datetime) -> datetime:
+    """The last moment up to *at* when time alone could change the count: counted then, all is as at *at*.
+
+    So a count can be asked for `db.once`, although no two requests have the same time.
+    """
+    turns = (turn for one in amendments(session, round_id) for turn in (one.at, one.object_until))
+    return max((turn for turn in turns if turn <= at), default=_EVER)
 
 
 def text_of(session: Session, letter_id: str, digest: str) -> drafting.RevisionSummary:
@@ -164,7 +201,7 @@ def answers(session: Session, round_id: str) -> Mapping[str, SignoffView]:
 
     What was counted when the letter got its number stays counted: a withdrawal since is no act of the vote.
     """
-    rows = session.scalars(_ANSWERS, {"round": round_id}).all()
+    rows = _latest_acts(session, round_id)
     acts = [_counted(session, round_id, one) for one in signoff_views(session, rows)]
     return {one.member_id: one for one in acts if one.voice is not None}
 
@@ -209,20 +246,21 @@ def bearings(
 
     Of a round that is over it is said how they stood when it ended.
     """
-    row = session.get(Round, round_id)
-    if row is None:
-        raise NotFound
+    row = round_row(session, round_id)
     made = amendments(session, round_id)
     objected = _objections(session, round_id) if made else {}
-    moment = at if row.closed_at is None else row.closed_at
-    return {member_id: bearing(_answer(one, objected), made, moment) for member_id, one in given.items()}
+    until = at if row.closed_at is None else row.closed_at
+    return {member_id: bearing(_answer(one, objected), made, until) for member_id, one in given.items()}
 
 
 def course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
     """How many approvals counted from when on, until now or until the round ended; see `amended.course`."""
-    row = session.get(Round, round_id)
-    if row is None:
-        raise NotFound
+    return _course(session, round_id, turned(session, round_id, at))
+
+
+@db.once
+def _course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
+    row = round_row(session, round_id)
     made = amendments(session, round_id)
     objected = _objections(session, round_id) if made else {}
     acts = (
@@ -247,20 +285,32 @@ def _answer(one: SignoffView, objected: Mapping[str, set[str]]) -> Answer:
     return Answer(one.text, allowed, objected.get(one.member_id, ()))
 
 
-def standing(session: Session, round_id: str, at: datetime) -> dict[str, SignoffView]:
+def standing(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
     """The standing sign-off of each member at this time: its latest act, if that counts for the text."""
-    given = answers(session, round_id)
-    how = bearings(session, round_id, given, at)
-    return {member_id: one for member_id, one in given.items() if how[member_id] is Bearing.counts}
+    if not amendments(session, round_id):
+        return answers(session, round_id)
+    return _bearing(session, round_id, turned(session, round_id, at), Bearing.counts)
 
 
-def waiting(session: Session, round_id: str, at: datetime) -> dict[str, SignoffView]:
+def standing_of(session: Session, round_id: str, member_id: str, at: datetime) -> Mapping[str, SignoffView]:
+    """What `standing` says of one member, without reading the others' answers."""
+    latest = [_counted(session, round_id, one) for one in history(session, round_id, member_id)[-1:]]
+    given = {one.member_id: one for one in latest if one.voice is not None}
+    return given if bearings(session, round_id, given, at).get(member_id) is Bearing.counts else {}
+
+
+def waiting(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
     """The approvals, by member, that count for the corrected text once the time to object is over."""
     if not amendments(session, round_id):
         return {}
+    return _bearing(session, round_id, turned(session, round_id, at), Bearing.waits)
+
+
+@db.once
+def _bearing(session: Session, round_id: str, at: datetime, wanted: Bearing) -> Mapping[str, SignoffView]:
     given = answers(session, round_id)
     how = bearings(session, round_id, given, at)
-    return {member_id: one for member_id, one in given.items() if how[member_id] is Bearing.waits}
+    return {member_id: one for member_id, one in given.items() if how[member_id] is wanted}
 
 
 def voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple[Voter, ...]:
@@ -279,9 +329,12 @@ def voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple
 
 def verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     """The round counted at this time. Who decides on it holds the lock on the round's row."""
-    row = session.get(Round, round_id)
-    if row is None:
-        raise NotFound
+    return _verdict(session, round_id, turned(session, round_id, at))
+
+
+@db.once
+def _verdict(session: Session, round_id: str, at: datetime) -> Verdict:
+    row = round_row(session, round_id)
     stand = standing(session, round_id, at)
     votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
     return evaluate(row.rule, voters(roll(session, round_id), stand), votes)
@@ -292,9 +345,7 @@ def prospects(session: Session, round_id: str, at: datetime) -> tuple[Verdict, V
 
     In the second, reservations are lifted too; whoever declined or abstained is taken at his word.
     """
-    row = session.get(Round, round_id)
-    if row is None:
-        raise NotFound
+    row = round_row(session, round_id)
     stand, lines = standing(session, round_id, at), roll(session, round_id)
     votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
     settled = {member: voice for member, voice in votes.items() if voice is not Voice.reserve}
@@ -384,10 +435,10 @@ def countersigning(session: Session, row: Round) -> CountersigningView | None:
     )
 
 
+@db.once
 def rounds_of(session: Session, letter_id: str, *, reader: str | None = None) -> tuple[RoundView, ...]:
     """The letter's rounds, newest first; for *reader* see `round_view`."""
-    rows = session.scalars(sa.select(Round).where(Round.letter_id == letter_id).order_by(Round.number.desc()))
-    return tuple(round_view(session, row, reader=reader) for row in rows)
+    return tuple(round_view(session, row, reader=reader) for row in _rounds(session, letter_id))
 
 
 def carried_row(session: Session, letter_id: str) -> Round | None:

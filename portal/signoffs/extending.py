@@ -19,9 +19,10 @@ from portal.kernel.act import Act, Permission, require
 from portal.kernel.errors import Conflict, Invalid, Problem, Stale
 from portal.kernel.sentence import say
 from portal.signoffs import counting, mail
+from portal.signoffs.counting import round_row
 from portal.signoffs.model import DeadlineChange, RollEntry, Round, RoundState, Visibility
 from portal.signoffs.receipts import instant
-from portal.signoffs.rounds import MAX_REASON, round_row
+from portal.signoffs.rounds import MAX_REASON
 from portal.signoffs.values import Extension, RoundView
 
 STRICTNESS: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
@@ -85,11 +86,16 @@ def _refuse_bad(now: datetime, wanted: datetime, reason: str) -> None:
 def extensions(session: Session, round_ids: Iterable[str]) -> Mapping[str, tuple[Extension, ...]]:
     """How the deadlines of these rounds were moved, in order; rounds whose deadline stayed are left out."""
     found: dict[str, tuple[Extension, ...]] = {}
-    query = sa.select(DeadlineChange).where(DeadlineChange.round_id.in_(list(round_ids)))
-    for row in session.scalars(query.order_by(DeadlineChange.round_id, DeadlineChange.number)):
+    for row in _changes(session, tuple(round_ids)):
         one = Extension(row.earlier, row.later, row.reason, row.at)
         found[row.round_id] = (*found.get(row.round_id, ()), one)
     return found
+
+
+@db.prepared
+def _changes(round_ids: tuple[str, ...]) -> sa.Select[DeadlineChange]:
+    query = sa.select(DeadlineChange).where(DeadlineChange.round_id.in_(round_ids))
+    return query.order_by(DeadlineChange.round_id, DeadlineChange.number)
 
 
 def early_demands(session: Session, act: Act, *, round_id: str, until: date) -> Mapping[int, date]:

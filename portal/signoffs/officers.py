@@ -23,6 +23,7 @@ from portal.paper.fonts import shown, unprintable
 from portal.signoffs import apart, counting, mail, receipts
 from portal.signoffs.acting import require_live_seat
 from portal.signoffs.answering import MOVED
+from portal.signoffs.counting import round_row
 from portal.signoffs.model import (
     COUNTERSIGNING_MOVES,
     Countersignature,
@@ -30,7 +31,7 @@ from portal.signoffs.model import (
     CountersigningState,
     Round,
 )
-from portal.signoffs.rounds import refuse_countersigning, round_row
+from portal.signoffs.rounds import refuse_countersigning
 from portal.signoffs.values import CountersigningView, RoundView
 
 MAX_REASON: Final = 2_000

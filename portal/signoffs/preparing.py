@@ -104,11 +104,16 @@ def prepare(
 
 def latest(session: Session, round_id: str, member_id: str) -> Prepared | None:
     """The answer that was prepared last for a member. Access is the caller's."""
+    row = db.first(_latest(session, round_id, member_id))
+    return None if row is None else _view(session, row)
+
+
+@db.prepared
+def _latest(round_id: str, member_id: str) -> sa.Select[PreparedAnswer]:
     query = sa.select(PreparedAnswer).where(
         PreparedAnswer.round_id == round_id, PreparedAnswer.member_id == member_id
     )
-    row = session.scalars(query.order_by(PreparedAnswer.at.desc(), PreparedAnswer.id.desc()).limit(1)).first()
-    return None if row is None else _view(session, row)
+    return query.order_by(PreparedAnswer.at.desc(), PreparedAnswer.id.desc()).limit(1)
 
 
 def _view(session: Session, row: PreparedAnswer) -> Prepared:

@@ -362,6 +362,7 @@ def evidence(
     return found[number - 1], files.get(found[number - 1]["sha256"])
 
 
+@db.once
 def _views(session: Session, round_id: str, member_id: str | None = None) -> tuple[HeardView, ...]:
     query = sa.select(HeardAnswer).where(HeardAnswer.round_id == round_id).order_by(HeardAnswer.id)
     if member_id is not None:

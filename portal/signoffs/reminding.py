@@ -24,10 +24,10 @@ from portal.kernel.errors import Conflict, NotFound
 from portal.kernel.sentence import say
 from portal.members import service as members
 from portal.signoffs import counting, mail
+from portal.signoffs.counting import round_row
 from portal.signoffs.extending import extensions
 from portal.signoffs.model import Reminder, ReminderStage, RollEntry, Round, RoundState
 from portal.signoffs.reminders import BY_HAND, is_due, next_reminder
-from portal.signoffs.rounds import round_row
 from portal.signoffs.values import ReminderView, RoundView
 
 BATCH: Final = 200
@@ -72,6 +72,7 @@ class _Standing:
 # --- what is on record ----------------------------------------------------------------------------
 
 
+@db.once
 def reminders(session: Session, round_id: str) -> Mapping[str, tuple[ReminderView, ...]]:
     """Who was reminded of the round, when, by whom and how far it was then; by member, in order."""
     query = sa.select(Reminder).where(Reminder.round_id == round_id)
@@ -88,27 +89,29 @@ def reminders(session: Session, round_id: str) -> Mapping[str, tuple[ReminderVie
 def upcoming(session: Session, act: Act, *, round_id: str) -> datetime | None:
     """When the portal reminds next by itself; None where it does not any more."""
     require(act, Permission.round_read)
-    found = _standing(session, act, round_row(session, round_id))
-    times = (
-        next_reminder(found.days, deadline=found.view.deadline, last=found.last(one))
-        for one in found.missing
-        if found.has_left(one)
-    )
+    if act.at >= round_row(session, round_id).deadline:
+        return None
+    return _upcoming(session, round_id, counting.turned(session, round_id, act.at))
+
+
+@db.once
+def _upcoming(session: Session, round_id: str, at: datetime) -> datetime | None:
+    found = _standing(session, at, round_row(session, round_id))
+    heard = {found.last(one) for one in found.missing if found.has_left(one)}
+    times = (next_reminder(found.days, deadline=found.view.deadline, last=last) for last in heard)
     return min((at for at in times if at is not None), default=None)
 
 
-def _standing(session: Session, act: Act, row: Round) -> _Standing:
+def _standing(session: Session, at: datetime, row: Round) -> _Standing:
     view = counting.round_view(session, row)
-    answered = {**counting.standing(session, row.id, act.at), **counting.waiting(session, row.id, act.at)}
-    roll = session.scalars(
-        sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id).order_by(RollEntry.member_id)
-    )
-    association = members.find_association(session, act)
+    answered = {**counting.standing(session, row.id, at), **counting.waiting(session, row.id, at)}
+    roll = [line.member_id for line in counting.roll(session, row.id)]
+    association = members.find_association(session, None)
     settings = association.settings if association else {}
     moved = extensions(session, [row.id]).get(row.id, ())
     return _Standing(
         view=view,
-        missing=tuple(one for one in roll if one not in answered) if view.takes_acts(act.at) else (),
+        missing=tuple(one for one in roll if one not in answered) if view.takes_acts(at) else (),
         sent=reminders(session, row.id),
         days=members.vote_schedule(settings),
         most=members.vote_most(settings),
@@ -129,7 +132,7 @@ def remind(
     """
     require(act, Permission.round_remind)
     row = db.lock(session, Round, round_id)
-    found = _standing(session, act, row)
+    found = _standing(session, act.at, row)
     if not found.view.takes_acts(act.at):
         raise Conflict(say("This vote takes no answers any more; there is nothing to remind of."))
     on_roll = set(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id)))
@@ -204,7 +207,7 @@ def _send(
 def due_reminders(session: Session, act: Act) -> tuple[str, ...]:
     """Ids of the open rounds with members that the schedule reminds now."""
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open, Round.deadline > act.at))
-    return tuple(row.id for row in rows.all() if _due(_standing(session, act, row), act.at))
+    return tuple(row.id for row in rows.all() if _due(_standing(session, act.at, row), act.at))
 
 
 def _due(found: _Standing, at: datetime) -> list[str]:
@@ -221,7 +224,7 @@ def send_reminders(session: Session, act: Act, *, round_id: str) -> int:
     if Role.system not in act.roles:
         raise NotFound
     row = db.lock(session, Round, round_id)
-    found = _standing(session, act, row)
+    found = _standing(session, act.at, row)
     return _send(session, act, found, _people(session, _due(found, act.at)))
 
 

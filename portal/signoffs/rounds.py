@@ -19,11 +19,12 @@ from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
 from portal.kernel.act import Act, Permission, Role, require, system_act
 from portal.kernel.digest import digest_of
-from portal.kernel.errors import Conflict, Invalid, NotFound, Problem
+from portal.kernel.errors import Conflict, Invalid, Problem
 from portal.kernel.sentence import Sentence, say
 from portal.kernel.states import move
 from portal.signoffs import counting, mail
 from portal.signoffs.amended import Bearing
+from portal.signoffs.counting import round_row
 from portal.signoffs.model import (
     COUNTERSIGNING_MOVES,
     ROUND_MOVES,
@@ -336,11 +337,3 @@ def _require_issuable(view: RoundView) -> None:
         raise Conflict(say("The officers have not all countersigned yet."))
     if view.superseded:
         raise Conflict(say("A newer revision was published after the vote; put that one to the vote."))
-
-
-def round_row(session: Session, round_id: str) -> Round:
-    """The round's row without a lock (for this room). Raises `NotFound`."""
-    row = session.get(Round, round_id)
-    if row is None:
-        raise NotFound
-    return row

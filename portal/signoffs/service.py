@@ -9,6 +9,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
@@ -22,6 +23,7 @@ from portal.signoffs.counting import (
     carried_round,
     history,
     roll,
+    round_row,
     rounds_of,
     standing,
     tally,
@@ -46,7 +48,6 @@ from portal.signoffs.rounds import (
     close_due_rounds,
     close_round,
     freeze_for_issue,
-    round_row,
 )
 from portal.signoffs.supposing import suppose
 from portal.signoffs.values import (
@@ -165,7 +166,7 @@ def get_round(session: Session, act: Act, *, round_id: str) -> RoundView:
     """A round: any for staff, for a member those it is on the roll of; `NotFound` else."""
     require(act, Permission.round_read)
     row = round_row(session, round_id)
-    if not act.is_staff and session.get(RollEntry, (round_id, act.member_id or "")) is None:
+    if not act.is_staff and db.row(session, RollEntry, round_id, act.member_id or "") is None:
         raise NotFound
     return counting.round_view(session, row, reader=None if act.is_staff else act.member_id)
 
@@ -186,14 +187,14 @@ def rounds_of_campaign(session: Session, act: Act, *, campaign_id: str) -> tuple
         for letter in drafting.letters_of(session, act, campaign_id=campaign_id):
             found += counting.rounds_of(session, letter.id)
     elif act.member_id is not None:
-        found = [one for one in _on_roll(session, act.member_id) if one.campaign_id == campaign_id]
+        found = [one for one in _of_member(session, act.member_id) if one.campaign_id == campaign_id]
     return tuple(sorted(found, key=lambda one: one.opened_at, reverse=True))
 
 
 def ballot(session: Session, act: Act, *, round_id: str) -> MemberBallot:
     """The round as the acting member sees it. Raises `NotFound` where it is not on the roll."""
     view = get_round(session, act, round_id=round_id)
-    entry = session.get(RollEntry, (round_id, act.member_id or ""))
+    entry = db.row(session, RollEntry, round_id, act.member_id or "")
     if entry is None:
         raise NotFound
     acts = counting.history(session, round_id, entry.member_id)
@@ -226,6 +227,7 @@ def signed_revision(session: Session, act: Act, *, letter_id: str) -> str | None
     return None if act.member_id is None else _signed_before(session, letter_id, act.member_id)
 
 
+@db.once
 def _signed_before(
     session: Session, letter_id: str, member_id: str, round_number: int | None = None
 ) -> str | None:
@@ -331,3 +333,8 @@ def _on_roll(session: Session, member_id: str, *which: sa.ColumnElement[bool]) -
         .order_by(Round.deadline)
     )
     return tuple(counting.round_view(session, row, reader=member_id) for row in rows)
+
+
+@db.once
+def _of_member(session: Session, member_id: str) -> tuple[RoundView, ...]:
+    return _on_roll(session, member_id)

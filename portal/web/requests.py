@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import gettext
 import unicodedata
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import cache
 from typing import Any, Self, TypeVar, cast
 from urllib.parse import urlsplit
 
-from flask import Blueprint, abort, current_app, g, redirect, request, session, url_for
+from flask import Blueprint, abort, current_app, g, has_app_context, redirect, request, session, url_for
 from flask.typing import ResponseReturnValue
-from flask_babel import get_locale
+from flask_babel import force_locale, get_locale, refresh
 from flask_babel import lazy_gettext as _l
 from flask_login import UserMixin, current_user, login_user
 from flask_wtf import FlaskForm
@@ -20,6 +23,7 @@ from werkzeug.datastructures import CombinedMultiDict, FileStorage, MultiDict
 from werkzeug.exceptions import BadRequest
 from wtforms import Field, FileField, HiddenField, MultipleFileField, PasswordField, StringField
 from wtforms.csrf.core import CSRFTokenField
+from wtforms.i18n import messages_path
 from wtforms.validators import ValidationError
 from wtforms.widgets import HiddenInput
 
@@ -330,8 +334,30 @@ def local_path(target: str | None) -> str | None:
 
 def language() -> str:
     """The language this page is shown in, as a BCP 47 tag."""
-    locale = get_locale()
-    return str(locale).replace("_", "-") if locale else SOURCE
+    if not has_app_context():
+        return SOURCE
+    known: dict[str, str] = g.__dict__  # asked some hundred times for a page
+    if "language" not in known:
+        known["language"] = str(get_locale() or SOURCE).replace("_", "-")
+    return known["language"]
+
+
+def forget_language() -> None:
+    """The reader is another from here on: language and dates are chosen anew."""
+    refresh()
+    g.pop("language", None)
+    g.pop("date_style", None)
+
+
+@contextmanager
+def speaking(tag: str) -> Iterator[None]:
+    """Within, the page's language is this one, whoever asks."""
+    before, g.language = language(), tag
+    try:
+        with force_locale(tag.replace("-", "_")):
+            yield
+    finally:
+        g.language = before
 
 
 def current_act() -> Act:
@@ -391,10 +417,19 @@ def a_year_in_reach(_form: Any, field: Field) -> None:
         raise ValidationError(_l("Give a date between the years 1990 and 2100."))
 
 
+@cache
+def _words_of_forms(tag: str) -> gettext.NullTranslations:
+    return gettext.translation("wtforms", messages_path(), [tag.replace("-", "_")], fallback=True)
+
+
 class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
     """Every form: CSRF token, the seat it was opened for, and text without control characters."""
 
     class Meta(FlaskForm.Meta):  # type: ignore[misc]
+        def get_translations(self, _form: Any) -> Any:
+            """WTForms' own words; Flask-WTF would read their file anew for every request."""
+            return _words_of_forms(language())
+
         def wrap_formdata(self, form: Any, formdata: Any) -> Any:
             """What the request sent as a form; a file for a field that takes files, and for no other.
 

@@ -18,7 +18,7 @@ from flask_login import current_user
 from portal.config import Settings
 from portal.kernel.act import Act, Permission
 from portal.kernel.sentence import LANGUAGES, TRANSLATIONS
-from portal.web import assets, styleguide, written
+from portal.web import assets, styleguide, templating, written
 from portal.web.kept import readable_path
 from portal.web.marking import company_marked, marked
 from portal.web.requests import current_act, language, local_path, public, seat_field, signed_in
@@ -102,10 +102,8 @@ def _fingerprint(path: str, _modified: float) -> str:
 
 def asset(filename: str) -> str:
     """The address of a static file, with its fingerprint, so that it can be cached for good."""
-    from flask import current_app
-
-    path = Path(str(current_app.static_folder)) / filename
-    return url_for("static", filename=filename, v=_fingerprint(str(path), path.stat().st_mtime))
+    path = f"{current_app.static_folder}/{filename}"
+    return url_for("static", filename=filename, v=_fingerprint(path, Path(path).stat().st_mtime))
 
 
 def init(app: Flask, settings: Settings) -> None:
@@ -116,11 +114,13 @@ def init(app: Flask, settings: Settings) -> None:
     app.register_blueprint(bp)
     app.register_blueprint(styleguide.bp)
     assets.init(app)
+    templating.init(app)
     app.jinja_env.filters.update(written.FILTERS)
     app.jinja_env.filters.update(marked=marked, company_marked=partial(company_marked, line=written.company))
     app.jinja_env.globals.update(
         asset=asset,
         at=at,
+        current_user=current_user,  # the components are loaded once, without any page's context
         shortcuts=shortcuts,
         navigation=navigation,
         language=language,

@@ -157,9 +157,13 @@ def arranged(
 
     *keys* has a key for each column that sorts; None is nothing known and comes last either way.
     """
-    ordered = in_order(rows, keys[asked.sort], descending=asked.descending)
-    page, pages, first = cut(len(ordered), asked.page, spec.size)
-    return Slice(tuple(ordered[first : first + spec.size]), page, pages, len(ordered))
+    return paged(spec, asked, in_order(rows, keys[asked.sort], descending=asked.descending))
+
+
+def paged(spec: Spec, asked: Wanted, rows: Sequence[T]) -> Slice[T]:
+    """The page that is asked for of *rows*, which are filtered and in order."""
+    page, pages, first = cut(len(rows), asked.page, spec.size)
+    return Slice(tuple(rows[first : first + spec.size]), page, pages, len(rows))
 
 
 def in_order(rows: Iterable[T], key: Callable[[T], Any], *, descending: bool) -> Sequence[T]:

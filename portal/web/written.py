@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import UTC, date, datetime
+from functools import lru_cache
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -61,7 +62,12 @@ def theme() -> str:
 
 def direction() -> str:
     """The direction in which the page's language is written, ``ltr`` or ``rtl``, as Babel has it."""
-    return str(locale_of(language()).text_direction)
+    return _direction(language())
+
+
+@lru_cache(maxsize=64)
+def _direction(tag: str) -> str:
+    return str(locale_of(tag).text_direction)
 
 
 # --- texts and names --------------------------------------------------------------------------------
@@ -72,10 +78,11 @@ def in_language(texts: Mapping[str, Any] | None, wanted: str | None = None) -> A
     return text_in(texts, wanted or language())
 
 
-def _marked(name: str, tag: str, element: str, kind: str) -> Markup:
-    """A name with its language, and its direction where the page runs the other way."""
-    other = runs_to_left(tag) != (direction() == "rtl")
-    way = Markup(' dir="{}"').format("rtl" if runs_to_left(tag) else "ltr") if other else ""
+@lru_cache(maxsize=4_096, typed=True)  # typed: a name that is marked up already equals one that is not
+def _marked(name: str, tag: str, element: str, kind: str, page: str) -> Markup:
+    """A name with its language, and its direction where the *page* runs the other way."""
+    own = "rtl" if runs_to_left(tag) else "ltr"
+    way = "" if own == page else Markup(' dir="{}"').format(own)
     return Markup('<{0} class="{1}" lang="{2}"{3}>{4}</{0}>').format(element, kind, tag, way, name)
 
 
@@ -87,15 +94,15 @@ def company(names: Mapping[str, str] | None, write: Callable[[str], Markup] = es
     found = in_order(names or {}, language())
     if not found:
         return Markup("")
-    html = _marked(write(found[0][1]), found[0][0], "span", "name")
+    html = _marked(write(found[0][1]), found[0][0], "span", "name", direction())
     for tag, name in found[1:2]:
-        html += Markup(" ") + _marked(write(name), tag, "small", "name-other")
+        html += Markup(" ") + _marked(write(name), tag, "small", "name-other", direction())
     return html
 
 
 def person(name: str | None) -> Markup:
     """A person's name as the person writes it, marked with the language of its script."""
-    return _marked(name, name_language(name), "span", "person") if name else Markup("")
+    return _marked(name, name_language(name), "span", "person", direction()) if name else Markup("")
 
 
 def to_person(name: str) -> str:
@@ -153,7 +160,9 @@ def when(
 
     *instant* is aware, or a plain date; a text is read as ISO 8601.
     """
-    own = replace(style(), language=wanted or style().language, zone=zone or style().zone)
+    own = style()
+    if wanted or zone:
+        own = replace(own, language=wanted or own.language, zone=zone or own.zone)
     if instant is None:
         return Markup("—")
     if isinstance(instant, str):
@@ -161,9 +170,14 @@ def when(
     if not isinstance(instant, datetime):
         text = write_day(instant, own, weekday=weekday)
         return Markup('<time datetime="{}">{}</time>').format(instant.isoformat(), text)
+    return _time(instant.astimezone(UTC), own, weekday=weekday)
+
+
+@lru_cache(maxsize=4_096)
+def _time(instant: datetime, own: Style, *, weekday: bool) -> Markup:
     text, short = write_instant(instant, own, weekday=weekday)
     return Markup('<time datetime="{}">{} <span class="zone">{}</span></time>').format(
-        instant.astimezone(UTC).isoformat(timespec="seconds").replace("+00:00", "Z"), text, short
+        instant.isoformat(timespec="seconds").replace("+00:00", "Z"), text, short
     )
 
 

@@ -15,6 +15,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.campaigns import service as campaigns
 from portal.kernel.act import Act, Permission, require
 from portal.kernel.errors import Conflict, Invalid, NotFound, Problem, Stale
@@ -25,10 +26,10 @@ from portal.works.decided import Decided, keys_in, known_by
 from portal.works.lists import locked_list
 from portal.works.matching import Listed, Shared, shared_works
 from portal.works.meeting import numbers_of
-from portal.works.model import ListState, SubmittedWork, WorkKey
+from portal.works.model import ListState, Submission, SubmittedWork, WorkKey
 from portal.works.rows import Listing, WorkRow
 from portal.works.stored import row_of
-from portal.works.submissions import key_hash, submission_rows, submissions
+from portal.works.submissions import key_hash, submission_rows, submissions, submissions_of
 from portal.works.values import Claim, OwnClaim, ScheduleRow
 
 MOST_SHARES: Final = 5
@@ -104,13 +105,19 @@ def own_claims(session: Session, act: Act, *, campaign_id: str, member_id: str) 
     """
     require(act, Permission.claim_read, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
-    found = _now(session, campaign_id)
+    return _own_claims(session, campaign_id, member_id)
+
+
+@db.once
+def _own_claims(session: Session, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
+    found = _around(session, campaign_id, member_id)
     return tuple(_seen(one, member_id) for one in _of_member(session, found, member_id).values())
 
 
+@db.once
 def open_claims(session: Session, campaign_id: str, member_id: str | None = None) -> int:
     """How many are unsettled; with *member_id*, of how many something is asked of that member."""
-    found = _now(session, campaign_id).claims
+    found = _around(session, campaign_id, member_id).claims
     if member_id is None:
         return sum(not one.settled for one in found)
     return sum(_seen(one, member_id).asked for one in found if member_id in one.rows)
@@ -281,6 +288,31 @@ def _derived(session: Session, campaign_id: str, submission_ids: Mapping[str, st
 
 def _now(session: Session, campaign_id: str) -> _Derived:
     return _derived(session, campaign_id, standing(session, campaign_id))
+
+
+def _around(session: Session, campaign_id: str, member_id: str | None) -> _Derived:
+    """As `_now`, without the lists that meet no other; for a member whose own meets none, that alone."""
+    among = {member_id} if member_id else set()
+    if member_id is None or _meets(session, campaign_id, member_id):
+        among |= {row.member_id for row in _meeting(session, campaign_id)}
+    joined = campaigns.joined_among(session, campaign_id, sorted(among))
+    lists = sorted(submissions_of(session, campaign_id, sorted(joined)).items())
+    return _derived(
+        session, campaign_id, {key: one.id for key, one in lists if one.state is not ListState.returned}
+    )
+
+
+def _with_shared_keys(campaign_id: str) -> sa.Select[str]:
+    shares = sa.exists().where(WorkKey.submission_id == Submission.id)
+    return sa.select(Submission.member_id).where(Submission.campaign_id == campaign_id, shares)
+
+
+_meeting: Final = db.prepared(_with_shared_keys)
+
+
+@db.prepared
+def _meets(campaign_id: str, member_id: str) -> sa.Executable:
+    return _with_shared_keys(campaign_id).where(Submission.member_id == member_id)
 
 
 def _claim(shared: Shared, said: Decided) -> Claim:

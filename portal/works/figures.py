@@ -9,6 +9,7 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.campaigns import service as campaigns
 from portal.kernel.act import Act, Permission, require
 from portal.kernel.errors import NotFound
@@ -36,6 +37,7 @@ class WorksFigures:
         return sum(sum(years.values()) for years in self.kinds.values())
 
 
+@db.once
 def of_campaign(session: Session, campaign_id: str) -> WorksFigures:
     """The works of the latest submissions of those who take part. Access is the caller's."""
     return of_submissions(session, list(standing(session, campaign_id).values()))
@@ -52,6 +54,11 @@ def of_member(session: Session, act: Act, *, campaign_id: str, member_id: str) -
     if act.member_id is None and act.person_id is not None:
         raise NotFound
     campaigns.participation(session, campaign_id, member_id)
+    return _of_draft(session, campaign_id, member_id)
+
+
+@db.once
+def _of_draft(session: Session, campaign_id: str, member_id: str) -> WorksFigures:
     own = sa.select(WorksList.id).where(
         WorksList.campaign_id == campaign_id, WorksList.member_id == member_id
     )

@@ -46,6 +46,11 @@ DEFAULT_CONSENT: Final = Listing.addressee
 def works_list(session: Session, act: Act, *, campaign_id: str, member_id: str) -> ListView:
     """A member's list, for that member and for staff; `NotFound` for everybody else."""
     _require_reader(session, act, campaign_id, member_id)
+    return _list_view(session, campaign_id, member_id, for_staff=act.is_staff)
+
+
+@db.once
+def _list_view(session: Session, campaign_id: str, member_id: str, *, for_staff: bool) -> ListView:
     row = find_list(session, campaign_id, member_id)
     submission = latest_submission(session, campaign_id, member_id)
     if row is None:
@@ -65,7 +70,7 @@ def works_list(session: Session, act: Act, *, campaign_id: str, member_id: str) 
         )
     upload = session.get(Upload, row.id)
     # A draft is its member's own until it is submitted.
-    own = not act.is_staff or row.state is not ListState.draft
+    own = not for_staff or row.state is not ListState.draft
     return ListView(
         campaign_id,
         member_id,
@@ -75,10 +80,10 @@ def works_list(session: Session, act: Act, *, campaign_id: str, member_id: str) 
         row.consent,
         row.reason,
         row.changed_at,
-        upload_view(upload) if upload is not None and not act.is_staff else None,
+        upload_view(upload) if upload is not None and not for_staff else None,
         submission,
-        not act.is_staff and undo.is_possible(session, row),
-        0 if act.is_staff else count_to_mend(session, row.id),
+        not for_staff and undo.is_possible(session, row),
+        0 if for_staff else count_to_mend(session, row.id),
     )
 
 
@@ -101,6 +106,26 @@ def rows(
     of the rows that count (None: all).
     """
     require_own(session, act, Permission.works_read, campaign_id, member_id)
+    chosen = None if only is None else tuple(only)
+    return _rows(
+        session, campaign_id, member_id, search=search, kind=kind, sort=sort, descending=descending,
+        page=page, only=chosen,
+    )  # fmt: skip
+
+
+@db.once
+def _rows(
+    session: Session,
+    campaign_id: str,
+    member_id: str,
+    *,
+    search: str,
+    kind: str,
+    sort: str,
+    descending: bool,
+    page: int,
+    only: tuple[int, ...] | None,
+) -> RowsPage:
     row = find_list(session, campaign_id, member_id)
     if row is None:
         return RowsPage((), 1, 1, 0)
@@ -287,16 +312,24 @@ def work_order(
 
 def latest_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionView | None:
     """The member's latest submission, or None. ``state`` is *returned* from then until the next one."""
-    row = session.scalars(
-        sa.select(Submission)
-        .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id)
-        .order_by(Submission.number.desc())
-        .limit(1)
-    ).first()
-    if row is None:
-        return None
-    found = find_list(session, campaign_id, member_id)
-    return submission_view(row, found.state if found is not None else ListState.submitted)
+    row = db.first(_latest(session, campaign_id, member_id))
+    return None if row is None else submission_view(row, row.state or ListState.submitted)
+
+
+def with_states(campaign_id: str) -> sa.Select[Submission, ListState]:
+    """The campaign's submissions, each with the state of its list, or None without one (for this room)."""
+    own = (WorksList.campaign_id == Submission.campaign_id) & (WorksList.member_id == Submission.member_id)
+    return (
+        sa.select(Submission, WorksList.state)
+        .outerjoin(WorksList, own)
+        .where(Submission.campaign_id == campaign_id)
+    )
+
+
+@db.prepared
+def _latest(campaign_id: str, member_id: str) -> sa.Executable:
+    own = with_states(campaign_id).where(Submission.member_id == member_id)
+    return own.order_by(Submission.number.desc()).limit(1)
 
 
 def submission_view(row: Submission, state: ListState) -> SubmissionView:

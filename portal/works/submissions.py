@@ -28,6 +28,7 @@ from portal.works.lists import (
     in_their_order,
     locked_list,
     submission_view,
+    with_states,
     work_order,
 )
 from portal.works.meeting import keep_keys
@@ -202,17 +203,39 @@ def _copy(session: Session, submission: Submission, row: WorksList) -> None:
 # --- reading --------------------------------------------------------------------------------------
 
 
+@db.once
 def submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
     """The latest submission of every member of the campaign, by member id. Access is the caller's."""
-    found = sa.select(WorksList.member_id, WorksList.state).where(WorksList.campaign_id == campaign_id)
-    states: dict[str, ListState] = {row.member_id: row.state for row in session.execute(found)}
-    rows = session.scalars(
-        sa.select(Submission).where(Submission.campaign_id == campaign_id).order_by(Submission.number)
-    )
+    return _latest(_of_campaign(session, campaign_id))
+
+
+def submissions_of(
+    session: Session, campaign_id: str, member_ids: Iterable[str]
+) -> Mapping[str, SubmissionView]:
+    """What `submissions` says of these members."""
+    return _latest(_of_members(session, campaign_id, tuple(member_ids)))
+
+
+@db.once
+def count_unreviewed(session: Session, campaign_id: str) -> int:
+    """How many lists are submitted, and neither accepted nor returned. Access is the caller's."""
+    waiting = WorksList.campaign_id == campaign_id, WorksList.state == ListState.submitted
+    return session.scalar(sa.select(sa.func.count()).where(*waiting)) or 0
+
+
+def _latest(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
     # An entry that was merged into another has submitted, and has no list any more.
-    return {
-        row.member_id: submission_view(row, states[row.member_id]) for row in rows if row.member_id in states
-    }
+    return {row.member_id: submission_view(row, row.state) for row in rows if row.state is not None}
+
+
+@db.prepared
+def _of_campaign(campaign_id: str) -> sa.Executable:
+    return with_states(campaign_id).order_by(Submission.number)
+
+
+@db.prepared
+def _of_members(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    return with_states(campaign_id).where(Submission.member_id.in_(member_ids)).order_by(Submission.number)
 
 
 def history(session: Session, act: Act, *, campaign_id: str, member_id: str) -> tuple[SubmissionView, ...]:
@@ -234,6 +257,7 @@ def submission_rows(session: Session, submission_id: str) -> Works:
     return works_of(session.execute(query.order_by(SubmittedWork.number)).all())
 
 
+@db.once
 def listed_where(session: Session, submission_id: str) -> Mapping[Listing, int]:
     """How many works of a submission may be listed where, the widest first. Access is the caller's."""
     where = SubmittedWork.submission_id == submission_id

@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.desk import lines, overview
+from portal.desk import board_page, lines, overview
 from portal.desk.contacts import contacts
 from portal.drafting import service as drafting
 from portal.kernel.act import system_act
@@ -177,3 +177,10 @@ def _statements(voting):
     voting.text()
     sa.event.remove(db.current().read, "before_cursor_execute", listener)
     return len(count)
+
+
+def test_the_picture_of_a_large_vote_has_few_steps_and_every_large_one():
+    steps = tuple(enumerate([*range(1, 1_001), 3, 1_000, 999]))
+    shown = board_page._thinned(steps)
+    assert len(shown) < 50
+    assert shown[-3:] == steps[-3:]

@@ -227,6 +227,7 @@ def test_the_file_of_a_member_that_left_is_no_longer_made(app, stage):
     assert "could not be done" in shown(one.get(work))
 
 
+@pytest.mark.usefixtures("forgetful")
 def test_the_frame_asks_once(app, stage):
     """One look into an index on every page; none for whoever is not signed in."""
     one = seated(app, stage.one)

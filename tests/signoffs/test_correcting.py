@@ -166,6 +166,15 @@ def test_nobody_closes_before_the_time_to_object_is_over(corrected):
     assert approved(corrected, DEADLINE) == 2
 
 
+def test_a_count_that_pages_remember_moves_with_the_time_although_nothing_is_written(corrected):
+    def seen(at):
+        with db.one_page():
+            board = db.read(overview.board, corrected.at(corrected.staff, at), corrected.round.campaign_id)
+        return board.verdict.tally.approved, board.sums.progress[Progress.approved], board.approvals[-1][1]
+
+    assert [seen(at) for at in (AT, OVER - TICK, OVER, AT)] == [(0, 0, 0), (0, 0, 0), (1, 1, 1), (0, 0, 0)]
+
+
 def test_it_takes_two_people_with_a_fresh_proof(lite):
     lite.open()
     one, other = propose(lite), second(lite)

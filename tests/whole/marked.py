@@ -67,7 +67,7 @@ def marking() -> Iterator[None]:
     """Every text of the portal's own is marked, in whatever language."""
     marks = Marks()
     with (
-        patch.object(sentence, "_catalogue", lambda _language: marks),
+        patch.object(sentence, "catalogue", lambda _language: marks),
         patch.object(flask_babel.Domain, "get_translations", lambda _self: marks),
         # What a letter says in its own languages, whatever the page's, is written in both in one place.
         patch.object(coalition, "_english", _between_marks(coalition._english)),
