@@ -14,7 +14,7 @@ from typing import TypeVar
 import sqlalchemy as sa
 from flask import Flask
 
-from deploy.loopback import Topology
+from deploy.loopback import Topology, wait
 from portal import db
 from portal.audit import log, recheck
 from portal.audit.note import open_checkpoint
@@ -70,12 +70,12 @@ class People:
         return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, seated))
 
     @contextmanager
-    def working(self, *, pause: float = 0.0) -> Iterator[Work]:
+    def working(self, *, pause: float = 0.0, between_letters: float = 1.0) -> Iterator[Work]:
         """They work until the block ends, and finish what they have begun. *pause*: seconds between two sign-offs."""
         jobs: list[Callable[[], None]] = [
             partial(self._signs, number, pause) for number in range(len(self.coalition.signatories))
         ]
-        jobs += [self._issues, self._watches]
+        jobs += [partial(self._issues, between_letters), self._watches]
         threads = [threading.Thread(target=self._noting, args=(job,), daemon=True) for job in jobs]
         for thread in threads:
             thread.start()
@@ -88,6 +88,11 @@ class People:
             if self.work.broken:  # the reason, also where somebody waits in vain for those who gave up
                 raise self.work.broken[0]
             assert not any(thread.is_alive() for thread in threads), "somebody waits without end"
+
+    def await_the_worker(self) -> None:
+        """Until it has signed a new checkpoint by itself: `finish` would hide one that never came back."""
+        seen = len(self.work.checkpoints)
+        wait("the worker", lambda: len(self.work.checkpoints) > seen + 1, PATIENCE)
 
     def _noting(self, job: Callable[[], None]) -> None:
         try:
@@ -114,7 +119,7 @@ class People:
             self.work.seconds.append(time.monotonic() - begun)
             self._over.wait(pause)
 
-    def _issues(self) -> None:
+    def _issues(self, pause: float) -> None:
         """Staff issues one letter after the other, spread over the time there is."""
         email = self.coalition.staff.email
         for letter_id in self.coalition.letters:
@@ -125,7 +130,7 @@ class People:
                 given = self._once(begun, partial(issue, staff, letter_id, code))
                 if given is not None:
                     self.work.issued[letter_id] = given
-            self._over.wait(1)
+            self._over.wait(pause)
 
     def _watches(self) -> None:
         browser = self.browser()

@@ -1,6 +1,6 @@
 """A coalition with votes that are open and letters that may be issued, made through the use cases of every room."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -63,8 +63,21 @@ def portal_of(environment: Mapping[str, str]) -> Iterator[Flask]:
         database.dispose()
 
 
-def assemble(house: House, *, companies: int, letters: int = 0) -> Coalition:
-    """An association, its *companies*, an open vote of all; and *letters* of the first three that wait to be issued."""
+def acting(who: Seated) -> Act:
+    """An act of theirs, now, proven for whatever it is."""
+    now = datetime.now(UTC)
+    return play.acting(
+        db.read(lambda session, _act: members.seat(session, who.seat_id), system_act(now)), now
+    )
+
+
+def assemble(
+    house: House, *, companies: int, letters: int = 0, works: Callable[[int], str] = WORKS.format
+) -> Coalition:
+    """An association, its *companies*, an open vote of all; and *letters* of the first three that wait to be issued.
+
+    *works* gives the list of the company with a number, as CSV.
+    """
     now = datetime.now(UTC)
     system = system_act(now - timedelta(days=2))
     play.set_up_association(system, house, example_association()["association"])
@@ -75,14 +88,14 @@ def assemble(house: House, *, companies: int, letters: int = 0) -> Coalition:
     facts = read_toml(shipped.example("brief.toml", now.date()).encode(), "brief.toml")
     waiting = []
     for _ in range(letters):
-        round_ = _vote(staff, seats[:3], facts, now, house)
+        round_ = _vote(staff, seats[:3], facts, now, house, works)
         for seat in seats[:3]:
             play.approve(play.acting(seat, now), round_.id)
         db.run(signoffs.close_round, play.acting(staff, now), round_id=round_.id)
         shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
         db.run(signoffs.countersign, play.acting(officer, now), round_id=round_.id, **shown)
         waiting.append(round_.letter_id)
-    vote = _vote(staff, seats, facts, now, house)
+    vote = _vote(staff, seats, facts, now, house, works)
     return Coalition(_seated(staff), [_seated(one) for one in seats], vote.id, waiting)
 
 
@@ -112,7 +125,12 @@ def _company(staff: Act, number: int) -> members.SeatView:
 
 
 def _vote(
-    staff: members.SeatView, seats: Sequence[members.SeatView], facts: Brief, now: datetime, house: House
+    staff: members.SeatView,
+    seats: Sequence[members.SeatView],
+    facts: Brief,
+    now: datetime,
+    house: House,
+    works: Callable[[int], str],
 ) -> signoffs.RoundView:
     """A campaign of these companies, with their works, whose draft is voted on."""
     act = play.acting(staff, now - timedelta(hours=1))
@@ -123,7 +141,7 @@ def _vote(
         own = play.acting(seat, now - timedelta(hours=1))
         assert seat.member_id
         db.run(campaigns.answer, own, campaign_id=campaign.id, member_id=seat.member_id, join=True)
-        play.give_works(own, campaign.id, WORKS.format(number).encode(), "works.csv")
+        play.give_works(own, campaign.id, works(number).encode(), "works.csv")
     revision = play.publish_draft(act, campaign.id, facts, "First.")
     return db.run(
         signoffs.open_round,

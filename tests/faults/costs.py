@@ -10,7 +10,6 @@ import tempfile
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
@@ -22,11 +21,10 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import shipped
 from portal.drafting.brief import read_toml
-from portal.kernel.act import Act, new_id, system_act
-from portal.members import service as members
+from portal.kernel.act import new_id
 from portal.rehearsal import play
 from tests.faults.clients import APPROVE, cookie_for, hidden_fields
-from tests.faults.coalition import WORKS, Coalition, Seated, assemble, at_a_node
+from tests.faults.coalition import WORKS, Coalition, acting, assemble, at_a_node
 from tests.signed_in import next_code
 
 TITLES = 20_000
@@ -93,7 +91,7 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     meter.of("sending 200 receipts, signing the log", 1, worker.drain)
     head, _, row = WORKS.partition("\n")
     rows = "\n".join([head, *(row.strip().format(f" {one}") for one in range(TITLES))])
-    member, staff = _acting(coalition.signatories[1]), _acting(coalition.staff)
+    member, staff = acting(coalition.signatories[1]), acting(coalition.staff)
     facts = read_toml(shipped.example("brief.toml", staff.at.date()).encode(), "brief.toml")
     campaign_id = play.set_up_campaign(staff, facts, [str(member.member_id)], "alphabetical").id
     db.run(campaigns.answer, member, campaign_id=campaign_id, member_id=member.member_id, join=True)
@@ -107,13 +105,6 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
         "a letter, sealed and announced",
         len(coalition.letters),
         lambda: play.issue(staff, next(letters), house, worker),
-    )
-
-
-def _acting(who: Seated) -> Act:
-    now = datetime.now(UTC)
-    return play.acting(
-        db.read(lambda session, _act: members.seat(session, who.seat_id), system_act(now)), now
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -11,8 +12,10 @@ from typing import Any
 import psycopg
 import sqlalchemy as sa
 from sqlalchemy import event
+from sqlalchemy.exc import DBAPIError
 
 from portal import db
+from portal.kernel.errors import Unreachable
 
 _ASKED = ("do_execute", "do_executemany", "do_execute_no_params")
 
@@ -38,6 +41,8 @@ class Failing:
 
     def meet(self, what: str, connection: Any) -> None:
         """One thing more is asked: it fails if its turn has come."""
+        if threading.current_thread() is not threading.main_thread():
+            return
         self.asked += 1
         if self.nth and (self.asked == self.nth or (self.lasting and self.asked > self.nth)):
             self.failed.append(" ".join(what.split())[:120])
@@ -59,7 +64,7 @@ def failing(database: db.Database) -> Iterator[Failing]:
     def commit(connection: Any) -> None:
         made.meet("COMMIT", connection.driver_connection)
         connection.commit()
-        made.commits += 1
+        made.commits += not getattr(connection.driver_connection, "read_only", False)
 
     for dialect in dialects:
         for name in _ASKED:
@@ -80,3 +85,19 @@ def failing(database: db.Database) -> Iterator[Failing]:
             del dialect.do_commit
             for name in _ASKED:
                 event.remove(dialect, name, ask)
+
+
+def fail_each(fault, act):
+    """Do *act* until it meets no failure any more, each time with the next statement failed; how many, and its answer."""
+    for nth in range(1, 2_000):
+        fault.begin(nth)
+        try:
+            answer = act()
+        except (DBAPIError, Unreachable, sqlite3.Error, psycopg.Error):  # the last two by a COPY
+            if not fault.failed:
+                raise
+            assert fault.commits == 0, f"half done: {fault.failed}"
+        else:
+            assert not fault.failed, f"done without {fault.failed}"
+            return nth - 1, answer
+    raise AssertionError("it has no end")

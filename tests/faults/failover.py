@@ -35,7 +35,7 @@ def campaign(letters: int, *, noticed: float = 1.0) -> tuple[float, Work, Count]
             wait("a sign-off", lambda: len(work.signed) > before)
             away = time.monotonic() - promoted
             wait("the portal", topology.answers, 90)
-            time.sleep(2)
+            people.await_the_worker()
         for node in NODES:
             topology.kill(node)
         finish(app)

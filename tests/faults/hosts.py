@@ -5,6 +5,7 @@ Needs root and the program ``ip`` (Debian, Ubuntu: iproute2).
 """
 
 import argparse
+import logging
 import os
 import random
 import signal
@@ -131,7 +132,7 @@ def campaign(cuts: int, *, seconds: float, letters: int, seed: int = 0) -> tuple
                 pulled.append(f"{host} {length:.0f} s")
                 back = wait("the portal", topology.answers, 90)
                 pulled[-1] += f" (all well after {back:.1f} s)"
-                time.sleep(dice.uniform(1, 3))
+                people.await_the_worker()
         for node in NODES:
             topology.kill(node)
         finish(app)
@@ -146,6 +147,7 @@ def main() -> int:
     parser.add_argument("--letters", type=int, default=10)
     given = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
+    logging.getLogger("portal.db").setLevel(logging.ERROR)  # that the database is gone is what is tried
     pulled, work, found = campaign(given.cuts, seconds=given.seconds, letters=given.letters)
     print(f"{len(pulled)} cables pulled: {', '.join(pulled)}\n{work}\n{found}")
     return 0 if found.is_clean else 1

@@ -11,22 +11,32 @@ from collections import Counter
 from pathlib import Path
 
 from deploy.loopback import Topology, wait
-from tests.faults.at_work import Count, People, Work, count, finish
+from tests.faults.at_work import PATIENCE, Count, People, Work, count, finish
 from tests.faults.coalition import assemble, at_a_node
+from tests.running import children
 
 CLIENTS = 8
 NODES = ("web1", "web2", "worker1")
 
 
-def strike(topology: Topology, kills: int, pause: float, dice: random.Random) -> Counter[str]:
-    """Kill *kills* times a node, or one of a web node's processes, with about *pause* seconds between; by name."""
+def strike(topology: Topology, work: Work, kills: int, dice: random.Random) -> Counter[str]:
+    """Kill *kills* times a node, or one of a web node's processes; by name.
+
+    Only what has got as far as working is killed, and only while sign-offs are acknowledged: to kill a
+    process that still loads the program shows nothing.
+    """
     done: Counter[str] = Counter()
-    for _ in range(kills):
-        time.sleep(dice.uniform(0, 2 * pause))
-        name = dice.choice(NODES)
-        children = _children(topology.processes[name].pid)
-        if name.startswith("web") and children and dice.random() < 0.5:  # its master starts another
-            os.kill(dice.choice(children), signal.SIGKILL)
+    while done.total() < kills:
+        before = len(work.signed)
+        wait("a sign-off", lambda before=before: len(work.signed) > before, PATIENCE)
+        time.sleep(dice.uniform(0, 0.5))
+        (name,) = dice.choices(NODES, weights=(2, 2, 1))
+        pid = topology.processes[name].pid
+        at_work = [one for one in (children(pid) if name.startswith("web") else [pid]) if _has_threads(one)]
+        if not at_work:
+            continue
+        if name.startswith("web") and dice.random() < 0.9:  # its master starts another
+            os.kill(dice.choice(at_work), signal.SIGKILL)
             done[f"a process of {name}"] += 1
         else:
             topology.kill(name)
@@ -35,30 +45,37 @@ def strike(topology: Topology, kills: int, pause: float, dice: random.Random) ->
     return done
 
 
-def _children(pid: int) -> list[int]:
+def _has_threads(pid: int) -> bool:
+    """A web process has them from its first request on, a worker once it has begun."""
     try:
-        return [int(one) for one in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
-    except FileNotFoundError:  # not on Linux
-        return []
+        return len(list(Path(f"/proc/{pid}/task").iterdir())) > 1
+    except OSError:
+        return False
 
 
-def campaign(
-    database: str, kills: int, *, letters: int, pause: float = 1.0, seed: int = 0
-) -> tuple[Counter[str], Work, Count]:
+class Preloaded(Topology):
+    """Web nodes whose master has the program loaded, so that a killed process is soon at work again."""
+
+    def environment(self, name: str) -> dict[str, str]:
+        return super().environment(name) | {"GUNICORN_CMD_ARGS": "--preload"}
+
+
+def campaign(database: str, kills: int, *, letters: int, seed: int = 0) -> tuple[Counter[str], Work, Count]:
     """What was killed, what people had acknowledged meanwhile, and what of it is there."""
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
-        Topology(
+        Preloaded(
             Path(name), NODES, "sqlite" if database == "sqlite" else "postgres", apart=False
         ) as topology,
         at_a_node(topology) as app,
     ):
         coalition = assemble(app.extensions["rensho-house"], companies=CLIENTS, letters=letters)
         people = People(topology, app, coalition)
-        with people.working(pause=0.05) as work:
+        with people.working(pause=0.05, between_letters=kills / letters / 2) as work:
             wait("the first sign-offs", lambda: len(work.signed) >= CLIENTS)
-            killed = strike(topology, kills, pause, random.Random(seed))
+            killed = strike(topology, work, kills, random.Random(seed))
             wait("the portal", topology.answers, 90)
+            people.await_the_worker()
         for node in NODES:
             topology.kill(node)
         finish(app)

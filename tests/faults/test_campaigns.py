@@ -5,6 +5,7 @@ In full they are scripts (docs/operating.md, "What it withstands"); `make soak` 
 
 import os
 import shutil
+import sys
 from pathlib import Path
 
 import pytest
@@ -36,6 +37,7 @@ def test_the_count_notices_what_is_gone(tmp_path: Path, sqlite_template: Path) -
     assert found.broken == ("the checkpoint over 3 entries is of another log",)
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="processes are found in /proc")
 def test_processes_killed_on_sqlite() -> None:
     tool("nginx")
     kills = 500 if SOAK else 3

@@ -8,37 +8,19 @@ import io
 import os
 from datetime import UTC, datetime, timedelta
 
-from sqlalchemy.exc import DBAPIError
-
 from portal import db
 from portal.kernel.act import new_id
-from portal.kernel.errors import Unreachable
 from portal.letters import issuing
 from portal.signoffs import service as signoffs
 from tests.backup.conftest import house
 from tests.faults import disks, routes
-from tests.faults.failing import failing
+from tests.faults.failing import fail_each, failing
 from tests.signed_in import client_for
 from tests.signoffs.conftest import stage_of
 from tests.signoffs.stage import CONSENTS
 
 __all__ = ["house", "stage_of"]
 SOAK = bool(os.environ.get("RENSHO_SOAK"))
-
-
-def fail_each(fault, act):
-    """Do *act* until it meets no failure any more, each time with the next statement failed; how many, and its answer."""
-    for nth in range(1, 2_000):
-        fault.begin(nth)
-        try:
-            answer = act()
-        except (DBAPIError, Unreachable):  # by the one or the other database
-            assert fault.failed, "it failed by itself"
-            assert fault.commits == 0, f"half done: {fault.failed}"
-        else:
-            assert not fault.failed, f"done without {fault.failed}"
-            return nth - 1, answer
-    raise AssertionError("it has no end")
 
 
 def test_the_acts_of_a_letter(database, stage_of, house):
