@@ -100,6 +100,10 @@ examples: $(VENV)/.run $(CATALOGUES) ## the example letters in docs/examples, fr
 access: $(VENV)/.dev $(CATALOGUES) ## docs/access.md: who may do what, from the policy and the routes
 	@$(BIN)/python -m tests.access
 
+.PHONY: bench
+bench: $(VENV)/.dev $(CATALOGUES) ## every goal of speed, measured; writes docs/benchmarks.md [ARGS="pages votes"]
+	@$(BIN)/python -m tests.bench $(ARGS)
+
 .PHONY: measure-works
 measure-works: $(VENV)/.dev $(CATALOGUES) ## a list of 100,000 works: what each step costs beside only reading the file
 	@$(BIN)/python -m tests.works.measure

@@ -43,6 +43,11 @@ def main_pages(one: Site) -> list[MainPage]:
     with sa.create_engine(f"sqlite:///{one.folder / 'rensho.db'}").connect() as connection:
         campaign = connection.scalar(sa.text("SELECT id FROM campaign"))
         round_ = connection.scalar(sa.text("SELECT id FROM round"))
+    return ten_pages(campaign, round_)
+
+
+def ten_pages(campaign: str, round_: str) -> list[MainPage]:
+    """Those pages for the campaign and the vote with these ids."""
     return [
         MainPage("stranger's home", "/", "anonymous"),
         MainPage("check a letter", "/verify", "anonymous"),

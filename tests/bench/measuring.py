@@ -37,11 +37,12 @@ class Row:
 
     With *theirs*, which is *against* measured in turn with *ours*, the *goal* bounds their ratio; without,
     it bounds *ours* in its unit. *limit* is the heading in docs/performance.md that says why it may be missed.
+    A row without a goal is there to be known.
     """
 
     work: str
     ours: Attempts
-    goal: float
+    goal: float | None
     against: str = ""
     theirs: Attempts | None = None
     at_least: bool = False
@@ -57,6 +58,8 @@ class Row:
     @property
     def is_met(self) -> bool:
         """Whether the median is within the goal."""
+        if self.goal is None:
+            return True
         return self.result.middle >= self.goal if self.at_least else self.result.middle <= self.goal
 
 

@@ -49,6 +49,7 @@ class Site:
     app: Flask
     database: db.Database
     visitors: Mapping[str, Visitor]
+    pid: int
 
     def context(self, browser: Browser, visitor: Visitor, language: str, **more: object) -> BrowserContext:
         """A browser window in which *visitor* is signed in and reads *language*."""
@@ -118,7 +119,15 @@ def site(state: str, folder: Path) -> Iterator[Site]:
         with running_portal(folder, demo=demonstrates, port=port, **own) as running:
             db.use(database)
             mailer.configure(mail)
-            yield Site(state, running.url, folder, app, database, _visitors(folder) if demonstrates else {})
+            yield Site(
+                state,
+                running.url,
+                folder,
+                app,
+                database,
+                _visitors(folder) if demonstrates else {},
+                running.pid,
+            )
     finally:
         db.use(None)
         mailer.configure(None)

@@ -1,0 +1,88 @@
+"""An association of any size in the midst of a vote, made through the use cases, and its ten main pages."""
+
+import pickle
+import random
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.rehearsal import play
+from tests.faults.coalition import Coalition, Seated, acting, assemble, portal_of
+from tests.lighthouse import ten_pages
+from tests.works.measure import KANJI
+
+PUBLISHERS: Final = 10
+"""So many members have nine tenths of all works, as a few publishers do."""
+
+
+@dataclass(frozen=True)
+class Size:
+    """How many members there are, and how many works they list between them."""
+
+    members: int
+    works: int
+
+    def __str__(self) -> str:
+        return f"{self.members:,} members and {self.works:,} works"
+
+    def of(self, number: int) -> int:
+        """How many works the member with this number has; the large ones come last."""
+        large = min(PUBLISHERS, self.members // 2)
+        each = self.works * 9 // 10 // large
+        if number >= self.members - large:
+            return each
+        even, rest = divmod(self.works - large * each, self.members - large)
+        return even + (number < rest)
+
+    def listed(self, number: int) -> str:
+        """Its list as CSV. One work in a thousand stands in its neighbour's list too."""
+        chance = random.Random(number)
+        titles = (
+            f"共同製作{number // 2}の{place}" if place % 1_000 == 99 else "".join(chance.choices(KANJI, k=8))
+            for place in range(self.of(number))
+        )
+        return "作品名,種別,発表年,地域\n" + "".join(
+            f"{title},漫画,{1980 + place % 45},JP\n" for place, title in enumerate(titles)
+        )
+
+
+SMALL, LARGEST, TRIAL = Size(36, 2_000), Size(2_000, 1_000_000), Size(4, 40)
+
+
+def settings(folder: Path, size: Size) -> dict[str, str]:
+    """Those of the installation of this size in *folder*."""
+    return {"RENSHO_DATA": str(folder / f"association-{size.members}"), "RENSHO_SECRET_KEY": "x" * 40}
+
+
+@contextmanager
+def installed(folder: Path, size: Size) -> Iterator[tuple[Flask, Coalition]]:
+    """That installation, in use; made if it is not there, which takes minutes for the largest."""
+    notes = Path(settings(folder, size)["RENSHO_DATA"], "coalition.pickle")
+    notes.parent.mkdir(exist_ok=True)
+    with portal_of(settings(folder, size)) as app:
+        db.migrate(db.current())
+        if not notes.exists():
+            notes.write_bytes(pickle.dumps(associate(app, size)))
+        yield app, pickle.loads(notes.read_bytes())
+
+
+def associate(app: Flask, size: Size) -> Coalition:
+    """Everybody has given works, and the first half has approved."""
+    coalition = assemble(app.extensions["rensho-house"], companies=size.members, works=size.listed)
+    for one in coalition.signatories[: size.members // 2]:
+        play.approve(acting(one), coalition.vote)
+    return coalition
+
+
+def pages_of(coalition: Coalition) -> dict[str, tuple[str, Seated | None]]:
+    """By name, where each main page is and who looks at it; the member is a large one that has not answered."""
+    with db.current().read.connect() as connection:
+        campaign = connection.scalar(sa.text("SELECT id FROM campaign"))
+    who = {"anonymous": None, "sakura": coalition.staff, "shota": coalition.signatories[-1]}
+    return {one.name: (one.path, who[one.visitor]) for one in ten_pages(campaign, coalition.vote)}

@@ -1,0 +1,132 @@
+"""The ten main pages from gunicorn: beside the least page there can be, and with 2,000 members beside 36."""
+
+import http.client
+import os
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from statistics import fmean, quantiles
+
+from portal import db
+from portal.config import ROOT
+from tests.bench.association import LARGEST, SMALL, TRIAL, Size, installed, pages_of, settings
+from tests.bench.counted import counting, write_something
+from tests.bench.measuring import Attempts, Row
+from tests.faults.clients import cookie_for
+from tests.signed_in import client_for
+
+
+@contextmanager
+def served(app: str, environment: Mapping[str, str]) -> Iterator[http.client.HTTPConnection]:
+    """A line to one process of gunicorn that serves *app* as the portal's own does."""
+    with socket.create_server(("127.0.0.1", 0)) as door:
+        words = f"--bind fd://{door.fileno()} -k gthread --threads 4 --keep-alive 600 --no-control-socket"
+        server = subprocess.Popen(
+            [sys.executable, "-m", "gunicorn", "--log-level", "warning", *words.split(), app],
+            cwd=ROOT, env={**os.environ, **environment}, pass_fds=[door.fileno()],
+        )  # fmt: skip
+        try:
+            with closing(http.client.HTTPConnection(*door.getsockname(), timeout=60)) as line:
+                yield line
+        finally:
+            server.terminate()
+            server.wait(40)
+
+
+@dataclass
+class Page:
+    """A page as somebody loads it, whose cookie is kept."""
+
+    line: http.client.HTTPConnection
+    path: str
+    cookie: str = ""
+
+    def seconds(self) -> float:
+        """Load it; how long that took."""
+        begun = time.perf_counter()
+        self.line.request("GET", self.path, headers={"Host": "localhost", "Cookie": self.cookie})
+        answer = self.line.getresponse()
+        answer.read()
+        taken = time.perf_counter() - begun
+        assert answer.status == 200, (self.path, answer.status)
+        self.cookie = answer.getheader("Set-Cookie", self.cookie).partition(";")[0]
+        return taken
+
+
+def _open(stack: ExitStack, folder: Path, size: Size) -> tuple[db.Database, dict[str, Page]]:
+    with installed(folder, size) as (app, coalition):
+        line, database = stack.enter_context(served("wsgi:app", settings(folder, size))), db.current()
+        stack.callback(database.dispose)
+        return database, {
+            name: Page(line, path, f"rensho={cookie_for(app, who)}" if who else "")
+            for name, (path, who) in pages_of(coalition).items()
+        }
+
+
+def _loaded(pages: Sequence[Page], rounds: int, each: int) -> list[Sequence[list[float]]]:
+    """For each of *pages*, and each round, the seconds of so many loads; the pages take turns by the ten."""
+    for page in (*pages, *pages):
+        page.seconds()
+    found = [[list[float]() for _ in range(rounds)] for _ in pages]
+    for turn in range(rounds * each // 10):
+        for page, own in zip(pages, found, strict=True):
+            own[turn % rounds] += [page.seconds() for _ in range(10)]
+    return found
+
+
+def _of(rounds: Sequence[list[float]], figure: Callable[[list[float]], float]) -> Attempts:
+    return Attempts([figure(one) for one in rounds])
+
+
+def _p95(times: list[float]) -> float:
+    return quantiles(times, n=20, method="inclusive")[-1]
+
+
+def _after_a_write(database: db.Database, page: Page, times: int) -> Attempts:
+    taken = []
+    for _ in range(times):
+        write_something(database)
+        taken.append(page.seconds())
+    return Attempts(taken)
+
+
+def _statements(folder: Path, size: Size) -> Iterator[Row]:
+    with installed(folder, size) as (app, coalition):
+        for name, (path, who) in pages_of(coalition).items():
+            client = client_for(app, who.person_id, who.seat_id) if who else app.test_client()
+            client.get(path)
+            with counting() as warm:
+                client.get(path)
+            write_something(db.current())
+            with counting() as cold:
+                client.get(path)
+            said = f"{name}, warm ({cold.statements} just after a write)"
+            yield Row(said, Attempts([warm.statements], "statements"), 12)
+
+
+def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
+    """One client asks one process, so the ratio of mean times is that of requests per second."""
+    small, large, rounds, each = (TRIAL, TRIAL, 1, 10) if trial else (SMALL, LARGEST, 5, 100)
+    with ExitStack() as stack:
+        large_base, many = _open(stack, folder, large)
+        small_base, few = _open(stack, folder, small)
+        floor = Page(stack.enter_context(served("tests.bench.floor:create()", settings(folder, small))), "/")
+        times = {name: _loaded((floor, few[name], many[name]), rounds, each) for name in few}
+        for name, (least, ours, _) in times.items():
+            yield Row(
+                f"{name}, warm", _of(ours, fmean), 3, "Flask, Jinja, one query", _of(least, fmean),
+                limit="A page is mostly its template",
+            )  # fmt: skip
+        for name, (_, ours, grown) in times.items():
+            yield Row(f"{name}, warm, {large}: p95", _of(grown, _p95), 1.5, str(small), _of(ours, _p95))
+        for name in few:
+            yield Row(
+                f"{name}, just after a write, {large}", _after_a_write(large_base, many[name], rounds), None,
+                str(small), _after_a_write(small_base, few[name], rounds),
+            )  # fmt: skip
+    yield from _statements(folder, small)

@@ -1,0 +1,77 @@
+"""What pages and acts ask of the database does not grow with the association: statements and rows, counted."""
+
+import pytest
+
+from portal import db
+from portal.rehearsal import play
+from portal.signoffs import service as signoffs
+from tests.bench.association import Size, installed, pages_of
+from tests.bench.counted import Counted, counting, write_something
+from tests.faults.coalition import acting
+from tests.lighthouse import ten_pages
+from tests.signed_in import client_for
+
+FEW, MANY = Size(52, 700), Size(80, 1_000)
+"""Both fill a page of fifty members, and one of fifty works."""
+PAGES = [one.name for one in ten_pages("", "")]
+ROWS_FOR_A_MEMBER = {"staff home": 1.5, "board": 6.5, "members": 1, "verdict": 1.5}
+"""What counts or sorts all members reads so many rows of each after a write; half of them have answered."""
+
+
+def asked(app, coalition) -> dict[tuple[str, str], Counted]:
+    found = {}
+    for name, (path, who) in pages_of(coalition).items():
+        client = client_for(app, who.person_id, who.seat_id) if who else app.test_client()
+        client.get(path)
+        write_something(db.current())
+        for how in ("cold", "warm"):
+            with counting() as found[name, how]:
+                assert client.get(path).status_code == 200
+    act = acting(coalition.signatories[-1])
+    with counting() as found["verdict", "cold"]:
+        db.read(lambda session, _act: signoffs.verdict(session, coalition.vote, act.at), act)
+    with counting() as found["signing", "cold"]:
+        play.approve(act, coalition.vote)
+    return found
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("associations")
+
+
+@pytest.fixture(scope="module")
+def counts(folder):
+    found = []
+    for size in (FEW, MANY):
+        with installed(folder, size) as (app, coalition):
+            found.append(asked(app, coalition))
+    return found
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_a_warm_page_asks_little_and_the_same_of_any_association(counts, name):
+    few, many = (one[name, "warm"] for one in counts)
+    assert few == many
+    assert 0 < many.statements <= 12
+
+
+@pytest.mark.parametrize("name", [*PAGES, "verdict", "signing"])
+def test_no_statement_is_asked_for_each_member(counts, name):
+    few, many = (one[name, "cold"] for one in counts)
+    assert few.statements == many.statements
+
+
+@pytest.mark.parametrize("name", [*PAGES, "verdict"])
+def test_rows_grow_with_the_members_only_where_all_are_counted_and_never_with_the_works(counts, name):
+    few, many = (one[name, "cold"] for one in counts)
+    assert many.rows - few.rows <= ROWS_FOR_A_MEMBER.get(name, 0) * (MANY.members - FEW.members)
+
+
+def test_the_participants_of_a_campaign_come_by_the_fifty(folder):
+    with installed(folder, FEW) as (app, coalition):
+        path, who = pages_of(coalition)["campaign"]
+        client = client_for(app, who.person_id, who.seat_id)
+        first, second = client.get(path).text, client.get(f"{path}?page=2").text
+    assert f'href="{path}?page=2"' in first
+    assert [page.count('<th scope="row">') for page in (first, second)] == [50, 2]

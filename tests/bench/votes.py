@@ -1,0 +1,137 @@
+"""A sign-off beside a bare INSERT, a verdict over 2,000 members, a proof in a log of 1,000,000 entries."""
+
+import random
+import tempfile
+from collections.abc import Iterator
+from contextlib import closing
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+
+from flask import Flask
+
+from deploy.loopback import Topology
+from portal import db
+from portal.audit import log, merkle
+from portal.audit.model import LogEntry, LogNode
+from portal.kernel.act import new_id, system_act
+from portal.rehearsal import play
+from portal.signoffs import service as signoffs
+from portal.signoffs.quorum import Voice, Voter, evaluate, parse_rule
+from tests.bench.counted import counting
+from tests.bench.measuring import Attempts, Row, in_turn
+from tests.faults.coalition import acting, assemble, at_a_node, portal_of
+
+CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
+CATEGORIES = ("anime", "manga", "games")
+CONDITIONS = (
+    {"kind": "count", "at_least": 1_200},
+    {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"},
+    {"kind": "share", "at_least": "3/4", "of": "answered", "by": "members"},
+    {"kind": "share", "at_least": "1/2", "of": "roll", "by": "weight"},
+    *({"kind": "category_at_least", "category": one, "at_least": 300} for one in CATEGORIES),
+    {"kind": "must_include", "members": ["m1", "m2", "m3"]},
+    {"kind": "declines_at_most", "at_most": 100},
+    {"kind": "works_at_least", "at_least": 500_000},
+)
+
+
+def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
+    """Both databases wait for the disk at every commit, as they do in use."""
+    times, each = (1, 2) if trial else (7, 100)
+    with tempfile.TemporaryDirectory(dir=folder) as name:
+        with portal_of({"RENSHO_DATA": name, "RENSHO_SECRET_KEY": "x" * 40}) as app:
+            db.migrate(db.current())
+            yield _signing(app, "SQLite", times, each)
+        yield from _proving(Path(name), 1_000 if trial else 1_000_000)
+    if not trial:
+        with (
+            tempfile.TemporaryDirectory(prefix="rensho-") as name,
+            Topology(Path(name), ("web1", "web2"), "postgres", apart=False) as topology,
+            at_a_node(topology) as app,
+        ):
+            yield _signing(app, "PostgreSQL", times, each)
+    yield _judging(3 * times)
+
+
+def _signing(app: Flask, name: str, times: int, each: int) -> Row:
+    coalition = assemble(app.extensions["rensho-house"], companies=3)
+    act = acting(coalition.signatories[0])
+    shown = play.shown(db.read(signoffs.ballot, act, round_id=coalition.vote), act)
+    sign = partial(db.run, signoffs.sign, act, round_id=coalition.vote, decision="approve", shown=shown)
+    with closing(db.current().write.raw_connection()) as driver:
+
+        def bare(statement: str) -> None:
+            driver.execute(statement)
+            driver.commit()
+
+        bare("CREATE TABLE bare (said TEXT)")
+        taken = in_turn(
+            lambda: [sign(key=new_id(), consents=CONSENTS) for _ in range(each)],
+            lambda: [bare("INSERT INTO bare VALUES ('approve')") for _ in range(each)],
+            times=times,
+        )
+    ours, theirs = (Attempts([each / one for one in some.values], "/s") for some in taken)
+    return Row(
+        f"sign-off on {name}",
+        ours,
+        0.4,
+        "one INSERT and its commit",
+        theirs,
+        at_least=True,
+        limit="A sign-off",
+    )
+
+
+def _judging(times: int) -> Row:
+    chance = random.Random(1)
+    roll = [
+        Voter(f"m{number}", CATEGORIES[number % 3], 1 + number % 5, 500, {"en": f"Company {number}"})
+        for number in range(2_000)
+    ]
+    votes = {one.member_id: chance.choice([*Voice, *[Voice.approve] * 4]) for one in roll[:1_700]}
+    rule = parse_rule({"kind": "all", "of": list(CONDITIONS)})
+    assert len(evaluate(rule, roll, votes).conditions) == 10
+    (ours,) = in_turn(partial(evaluate, rule, roll, votes), times=times)
+    return Row("quorum verdict, 2,000 members, 10 conditions", ours, 0.005)
+
+
+def _proving(folder: Path, size: int) -> Iterator[Row]:
+    database, act = db.Database(f"sqlite:///{folder / 'log.db'}"), system_act(datetime.now(UTC))
+    db.use(database)
+    db.Base.metadata.create_all(database.write, [LogEntry.__table__, LogNode.__table__])
+    root, signed = _fill_log(size), log.SignedCheckpoint(size, "", act.at)
+    places, read = [0, *random.Random(1).sample(range(size), 20)], []
+
+    def prove(place: int) -> log.TlogProof:
+        return db.read(lambda session, _act: log.proof_at(session, place, signed), act)
+
+    for place in places:
+        with counting() as counted:
+            proof = prove(place)
+        assert merkle.verify_inclusion(place, size, merkle.leaf_hash(b"%d" % place), proof.hashes, root)
+        read.append(counted.rows - 1)  # the entry itself is no hash
+    taken = in_turn(*(partial(prove, place) for place in places), times=1, warm=False)
+    db.use(None)
+    database.dispose()
+    work = f"proof of one entry in a log of {size:,}"
+    yield Row(work, Attempts([one.middle for one in taken]), 0.005)
+    yield Row(work, Attempts(read, "hashes read"), 20, limit="A proof in the log")
+
+
+def _fill_log(size: int) -> bytes:
+    """Entries that say their place, and the tree over them, a level at a time; its root."""
+    entries = [b"%d" % place for place in range(size)]
+    levels = [[merkle.leaf_hash(one) for one in entries]]
+    while len(levels[-1]) > 1:
+        levels.append(list(map(merkle.node_hash, levels[-1][::2], levels[-1][1::2])))
+    same = {"kind": "bench:entry:made", "subject": "none", "at": "2026-01-01T00:00:00.000000Z"}
+    with db.transaction() as session:
+        columns = {"position": range(size), "entry": entries, "leaf": levels[0]}
+        db.bulk_copy(
+            session, LogEntry.__table__, columns | {name: [one] * size for name, one in same.items()}
+        )
+        for level, hashes in enumerate(levels):
+            nodes = {"level": [level] * len(hashes), "place": range(len(hashes)), "hash": hashes}
+            db.bulk_copy(session, LogNode.__table__, nodes)
+    return merkle.root(size, lambda level, place: levels[level][place])

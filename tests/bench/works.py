@@ -1,0 +1,58 @@
+"""A list of 100,000 works: taking it in, and finding which of them stand among 1,000,000 of others."""
+
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.kernel.act import new_id
+from portal.works import tables
+from portal.works.checking import Works
+from portal.works.matching import packed_keys, unpacked_keys
+from portal.works.meeting import keep_keys
+from portal.works.model import Submission, SubmittedKeys
+from tests.bench.association import LARGEST, TRIAL, Size, installed
+from tests.bench.measuring import Attempts, Row, in_turn
+from tests.works import measure
+
+
+def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
+    """The import is measured in processor time, that of the process that guards the reading included."""
+    count, times = (200, 1) if trial else (measure.ROWS, 3)
+    data, measured = measure.workbook(count), measure.Measured()
+    for _ in range(times):
+        measure.once(data, measured)
+    reading = Attempts([unit for unit, _ in measured.rounds])
+    for name, steps in (
+        ("preview", (measure.READ, measure.COMPARE, measure.ASIDE)),
+        ("confirm", (measure.LIST,)),
+        ("confirm and submit", (measure.LIST, measure.SUBMIT)),
+    ):
+        ours = Attempts([sum(done[step] for step in steps) for _, done in measured.rounds])
+        yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "python-calamine reads it", reading)
+    yield _matching(folder, TRIAL if trial else LARGEST, Works.of(tables.read(data).rows), times)
+
+
+def _matching(folder: Path, size: Size, own: Works, times: int) -> Row:
+    """The first member submits anew; one in a hundred of its works is the last member's too."""
+    theirs = list(tables.read(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
+    works = Works.of([*theirs, *list(own)[len(theirs) :]])
+    with installed(folder, size), db.current().sessions() as session:
+        packed = [packed_keys(works)[0], *session.scalars(sa.select(SubmittedKeys.keys))]
+        keys = unpacked_keys(b"".join(packed)).tolist()
+        query = sa.select(Submission.campaign_id, Submission.member_id).order_by(Submission.id).limit(1)
+        whose = session.execute(query).one()._asdict()
+
+        def match() -> None:
+            new = Submission(
+                id=new_id(), number=2, digest="", count=len(works), submitted_at=datetime.now(UTC), **whose
+            )
+            session.add(new)
+            session.flush()
+            assert keep_keys(session, new, works) == len(theirs)
+            session.rollback()
+
+        ours, sorting = in_turn(match, lambda: sorted(keys), times=times, warm=False)
+    return Row(f"matching {len(works):,} against {size.works:,}", ours, 25, "sorting their keys", sorting)
