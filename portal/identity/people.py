@@ -61,7 +61,7 @@ def _by_address(key: str) -> sa.Select[Person]:
 
 def people(session: Session, person_ids: Iterable[str]) -> Mapping[str, PersonView]:
     """People by id; unknown ids are left out. For other rooms; the caller decides who may see it."""
-    return {row.id: _person_view(row) for row in _by_id(session, tuple(person_ids))}
+    return {row.id: _person_view(row) for row in _by_id(session, tuple(sorted(person_ids)))}
 
 
 def find_person(session: Session, email: str) -> PersonView | None:

@@ -306,7 +306,7 @@ def _by_id(ids: tuple[str, ...]) -> sa.Select[Member]:
 
 def members(session: Session, member_ids: Iterable[str]) -> Mapping[str, MemberView]:
     """Members by id; unknown ids are left out."""
-    ids = list(member_ids)
+    ids = sorted(member_ids)
     found: dict[str, MemberView] = {}
     for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters
         rows = _by_id(session, tuple(ids[start : start + 5_000]))
