@@ -8,6 +8,7 @@ import argparse
 import gc
 import importlib
 import multiprocessing
+import signal
 import sys
 import tempfile
 from concurrent.futures import ProcessPoolExecutor
@@ -27,6 +28,7 @@ def main() -> int:
     given = parser.parse_args()
     if unknown := set(given.parts) - set(table.PARTS):
         parser.error(f"there is no part {min(unknown)}; there are {', '.join(table.PARTS)}")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
     found = {}
     with tempfile.TemporaryDirectory(prefix="rensho-") as passing:
         folder = (given.keep or Path(passing)).resolve()

@@ -53,7 +53,9 @@ def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
         lambda: _alone("ours", first), lambda: _alone("typst", first), times=min(times, 7), warm=not trial
     )
     _check(first, 0)
-    yield Row("letter of 36 members, cold process", ours, 5, "typst", typst)
+    yield Row(
+        "letter of 36 members, cold process", ours, 5, "typst", typst, limit="A short letter against typst"
+    )
 
 
 def _long(folder: Path, *, trial: bool) -> Iterator[Row]:

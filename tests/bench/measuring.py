@@ -22,7 +22,7 @@ class Attempts:
     def __str__(self) -> str:
         scale, unit = (1000, "ms") if self.unit == "s" and self.middle < 1 else (1, self.unit)
         least, middle, most = (written(scale * pick(self.values)) for pick in (min, median, max))
-        said = f"{middle}{'' if unit in {'×', '/s'} else ' '}{unit}"
+        said = f"{middle}{'' if unit in {'×', '/s', ''} else ' '}{unit}"
         return said if least == most else f"{said} ({least} to {most})"
 
 

@@ -25,6 +25,8 @@ from tests.signed_in import client_for
 def served(app: str, environment: Mapping[str, str]) -> Iterator[http.client.HTTPConnection]:
     """A line to one process of gunicorn that serves *app* as the portal's own does."""
     with socket.create_server(("127.0.0.1", 0)) as door:
+        # Or a short answer waits 40 ms for the acknowledgement of its head, and the least page is the slowest.
+        door.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         words = f"--bind fd://{door.fileno()} -k gthread --threads 4 --keep-alive 600 --no-control-socket"
         server = subprocess.Popen(
             [sys.executable, "-m", "gunicorn", "--log-level", "warning", *words.split(), app],
@@ -105,8 +107,8 @@ def _statements(folder: Path, size: Size) -> Iterator[Row]:
             write_something(db.current())
             with counting() as cold:
                 client.get(path)
-            said = f"{name}, warm ({cold.statements} just after a write)"
-            yield Row(said, Attempts([warm.statements], "statements"), 12)
+            said = f"{name}, warm: statements ({cold.statements} just after a write)"
+            yield Row(said, Attempts([warm.statements], ""), 12)
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
