@@ -42,7 +42,7 @@ run: $(VENV)/.run $(CATALOGUES) ## the portal with a demonstration on http://loc
 install: $(VENV)/.run $(CATALOGUES) ## what a server needs (docs/deploying.md)
 
 .PHONY: test
-test: $(VENV)/.dev $(CATALOGUES) ## the whole test suite, about 40 minutes on two processors [ARGS="tests/jobs"]
+test: $(VENV)/.dev $(CATALOGUES) ## the whole test suite, 20 to 40 minutes on two processors [ARGS="tests/jobs"]
 	@$(BIN)/python -m pytest $(if $(ARGS),$(ARGS),-q -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder)
 
 .PHONY: rehearse

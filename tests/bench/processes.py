@@ -35,7 +35,6 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
             "`make run` again, to the first page",
             Attempts([_start(data) for _ in range(1 if trial else 5)]),
             3,
-            limit="Start",
         )
 
 
