@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.app import load_models
@@ -84,7 +85,7 @@ def _let_through(database):
     """All changes of evidence that the database accepts: of every table a row, of every column a change."""
     found = []
     with database.write.connect() as connection:
-        with db.Session(connection) as session:
+        with Session(connection) as session:
             for name in _guarded():
                 insert(session, name, **_given(session, name))
             session.flush()
@@ -115,7 +116,7 @@ def test_without_a_trigger_it_would_change(database, table, trigger, statement):
         where = "" if database.is_sqlite else f" ON {table}"
         connection.exec_driver_sql(f"DROP TRIGGER {table}_{trigger}{where}")
     with database.write.connect() as connection:
-        with db.Session(connection) as session:
+        with Session(connection) as session:
             insert(session, table)
             session.flush()
             assert _passes(connection, statement)
@@ -124,7 +125,7 @@ def test_without_a_trigger_it_would_change(database, table, trigger, statement):
 
 def test_what_moves_on_may_change(database):
     with database.write.connect() as connection:
-        with db.Session(connection) as session:
+        with Session(connection) as session:
             insert(session, "letter_issue")
             session.flush()
             assert _passes(connection, "UPDATE letter_issue SET state = 'sealed', record = record")

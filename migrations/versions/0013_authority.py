@@ -5,7 +5,8 @@ from uuid import uuid4
 import sqlalchemy as sa
 from alembic import op
 
-from portal.db import Instant, Json, append_only_sql
+from portal.db import Instant, Json
+from portal.guards import append_only_sql
 
 revision = "0013"
 down_revision = "0012"

@@ -3,7 +3,8 @@
 import sqlalchemy as sa
 from alembic import op
 
-from portal.db import Json, append_only_sql
+from portal.db import Json
+from portal.guards import append_only_sql
 
 revision = "0017"
 down_revision = "0016"

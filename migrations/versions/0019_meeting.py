@@ -10,7 +10,8 @@ from urllib.parse import urlsplit
 import sqlalchemy as sa
 from alembic import op
 
-from portal.db import Json, append_only_sql
+from portal.db import Json
+from portal.guards import append_only_sql
 from portal.works.checking import Works
 from portal.works.matching import packed_keys, unpacked_keys
 from portal.works.rows import Kind, WorkRow, details_of, identifiers_of

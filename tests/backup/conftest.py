@@ -26,7 +26,7 @@ def stamp(database: db.Database) -> None:
     """Have the tables, which tests copy from a template, say of which migration they are."""
     with database.write.begin() as connection:
         connection.exec_driver_sql("CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)")
-        connection.exec_driver_sql(f"INSERT INTO alembic_version VALUES ('{db._head()}')")
+        connection.exec_driver_sql(f"INSERT INTO alembic_version VALUES ('{db.migrating._head()}')")
 
 
 @pytest.fixture

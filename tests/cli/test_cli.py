@@ -45,7 +45,7 @@ def in_use(data: Path) -> House:
 @pytest.fixture(autouse=True)
 def nothing_stays_in_use():
     yield
-    if db._current is not None:
+    if db.engines._current is not None:
         db.current().dispose()
         db.use(None)
 

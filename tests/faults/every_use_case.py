@@ -29,7 +29,7 @@ def _name(use_case) -> str:
 
 @pytest.fixture(autouse=True)
 def failing_first(request, monkeypatch):
-    run = db._run
+    run = db.transactions._run
 
     def after_each_failure(use_case, act, /, *args, **kw):
         name, database = _name(use_case), db.current()
@@ -46,7 +46,7 @@ def failing_first(request, monkeypatch):
 
     # Those have failures of their own, or count how often a row is locked.
     if request.path.parent.name != "faults" and "hold_the_same_row" not in request.node.name:
-        monkeypatch.setattr(db, "_run", after_each_failure)
+        monkeypatch.setattr(db.transactions, "_run", after_each_failure)
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -20,7 +20,7 @@ from portal import db
 from portal.audit.model import LogEntry
 from portal.kernel.act import new_id
 from portal.kernel.digest import digest_of
-from portal.kernel.errors import Refused
+from portal.kernel.errors import NotFound, Refused
 from portal.letters import issuing, service
 from portal.letters.model import Edition, Issue, IssueState, LetterNumber
 from portal.signoffs import counting
@@ -145,7 +145,7 @@ def no_lock(monkeypatch):
             return real(session, model, key)
         row = session.get(model, key, populate_existing=True)
         if row is None:
-            raise db.NotFound
+            raise NotFound
         return row
 
     monkeypatch.setattr(db, "lock", unlocked)

@@ -21,5 +21,5 @@ def set_migration(database: db.Database, number: str | None) -> None:
 
 @pytest.fixture
 def house(database, tmp_path) -> House:
-    set_migration(database, db._head())
+    set_migration(database, db.migrating._head())
     return open_test_house(tmp_path / "house")

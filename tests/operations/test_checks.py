@@ -102,7 +102,7 @@ def test_a_log_that_is_behind_what_was_signed(house, database):
 
 @pytest.fixture
 def app(sqlite_database, tmp_path):
-    set_migration(sqlite_database, db._head())
+    set_migration(sqlite_database, db.migrating._head())
     return small_app(tmp_path / "data", base_url="https://portal.alliance.example")
 
 

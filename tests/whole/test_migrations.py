@@ -32,7 +32,7 @@ def empty(request, tmp_path):
             connection.exec_driver_sql(f"CREATE DATABASE {name}")
         admin.dispose()
         database = db.Database(cluster % name)
-    before = db._current
+    before = db.engines._current
     db.use(database)
     load_models()
     yield database

@@ -9,6 +9,7 @@ from itertools import count
 from pathlib import Path
 from typing import Final, Self
 
+from sqlalchemy.orm import Session
 from werkzeug.routing import Rule
 from werkzeug.test import TestResponse
 
@@ -225,19 +226,19 @@ class undone:  # noqa: N801 - it reads as what happens to everything written in 
     """Within it nothing is kept: every transaction is carried out to its end, and then taken back."""
 
     def __enter__(self) -> Self:
-        self._commit = db._commit
+        self._commit = db.transactions._commit
 
-        def take_back(session: db.Session) -> None:
+        def take_back(session: Session) -> None:
             session.flush()
-            for hook in session.info.get(db._HOOKS, {}).values():
+            for hook in session.info.get(db.transactions._HOOKS, {}).values():
                 hook(session)
             session.rollback()
 
-        db._commit = take_back
+        db.transactions._commit = take_back
         return self
 
     def __exit__(self, *_: object) -> None:
-        db._commit = self._commit
+        db.transactions._commit = self._commit
 
 
 # --- the table ------------------------------------------------------------------------------------

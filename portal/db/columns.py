@@ -1,0 +1,147 @@
+"""What tables are made of, alike on both databases: column types, `Base`, rows that stay."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from datetime import UTC, datetime
+from enum import StrEnum
+from typing import Any, Final, cast
+
+import sqlalchemy as sa
+from sqlalchemy import event, types
+from sqlalchemy.engine import Dialect
+from sqlalchemy.ext.compiler import compiles
+from sqlalchemy.orm import DeclarativeBase
+
+from portal.guards import append_only_sql, kept_sql, untruncated_sql
+from portal.kernel.digest import canonical
+from portal.kernel.given import YEARS
+
+# STRICT tables of SQLite know five type names only.
+for _type, _name in (
+    (types.String, "TEXT"),
+    (types.VARCHAR, "TEXT"),
+    (types.Enum, "TEXT"),
+    (types.Boolean, "INTEGER"),
+    (types.Date, "TEXT"),
+    (types.LargeBinary, "BLOB"),
+    (types.BigInteger, "INTEGER"),
+    (types.SmallInteger, "INTEGER"),
+):
+    compiles(_type, "sqlite")(lambda _element, _compiler, _name=_name, **_: _name)
+
+
+@event.listens_for(sa.Table, "after_parent_attach")
+def _strict(table: sa.Table, _parent: object) -> None:
+    table.dialect_options["sqlite"]["strict"] = True
+
+
+class Instant(types.TypeDecorator[datetime]):
+    """An aware datetime in UTC. SQLite drops zones silently, so there it is text of fixed width.
+
+    Only the years 1900 to 2200 are stored; forms ask for narrower ones, so others are mistakes of ours.
+    """
+
+    impl = types.DateTime(timezone=True)
+    cache_ok = True
+
+    def load_dialect_impl(self, dialect: Dialect) -> types.TypeEngine[Any]:
+        if dialect.name == "sqlite":
+            return dialect.type_descriptor(types.String(27))
+        return dialect.type_descriptor(types.DateTime(timezone=True))
+
+    def process_bind_param(self, value: datetime | None, dialect: Dialect) -> Any:
+        if value is None:
+            return None
+        if value.tzinfo is None:
+            raise ValueError("a time without a zone was about to be stored")
+        if not YEARS[0] <= value.year <= YEARS[1]:
+            raise ValueError(f"a time in the year {value.year} was about to be stored; it is a slip")
+        utc = value.astimezone(UTC)
+        if dialect.name != "sqlite":
+            return utc
+        # Not strftime: on Linux its %Y writes the year 202 with three digits, which sorts wrongly.
+        return utc.replace(tzinfo=None).isoformat(timespec="microseconds") + "Z"
+
+    def process_result_value(self, value: Any, dialect: Dialect) -> datetime | None:
+        if value is None:
+            return None
+        if dialect.name == "sqlite":
+            return datetime.fromisoformat(value)
+        return cast("datetime", value).astimezone(UTC)
+
+
+class Json(types.TypeDecorator[Any]):
+    """Any JSON value, kept as canonical JSON (RFC 8785): what is read has the digest of what was written."""
+
+    impl = types.Text
+    cache_ok = True
+
+    def process_bind_param(self, value: Any, dialect: Dialect) -> str | None:  # noqa: ARG002
+        return None if value is None else canonical(value).decode()
+
+    def process_result_value(self, value: Any, dialect: Dialect) -> Any:  # noqa: ARG002
+        return None if value is None else json.loads(value)
+
+
+Id = types.String(32)
+"""An identifier made by `portal.kernel.act.new_id`."""
+Digest = types.String(71)
+"""``sha256:`` and 64 hexadecimal digits."""
+
+
+KEPT: Final = {"files": "files"}
+PASSING: Final = {"files": "passing"}
+"""The ``info`` of a column that names files by their digests, also within JSON: those that stay, and those
+of some days. A file that no such column names is swept away in the end, and is in no backup."""
+
+
+def choice(enum: type[StrEnum], name: str) -> types.Enum:
+    """A column of one of *enum*'s values, as text with a CHECK constraint called *name*."""
+    return types.Enum(
+        enum,
+        name=name,
+        native_enum=False,
+        create_constraint=True,
+        length=32,
+        values_callable=lambda members: [member.value for member in members],
+    )
+
+
+class Base(DeclarativeBase):
+    """What every table is declared on; constraints get predictable names for migrations."""
+
+    metadata = sa.MetaData(
+        naming_convention={
+            "ix": "ix_%(column_0_N_label)s",
+            "uq": "uq_%(table_name)s_%(column_0_N_name)s",
+            "ck": "ck_%(table_name)s_%(constraint_name)s",
+            "fk": "fk_%(table_name)s_%(column_0_N_name)s",
+            "pk": "pk_%(table_name)s",
+        }
+    )
+
+
+def append_only(table: sa.FromClause, *, but: Iterable[str] = ()) -> None:
+    """Have *table* (a model's ``__table__``) made append-only where it is created.
+
+    The columns named in *but* may change; a row is never deleted.
+    """
+    assert isinstance(table, sa.Table)
+    free = frozenset(but)
+    if unknown := free - {column.name for column in table.columns}:
+        raise ValueError(f"{table.name} has no {', '.join(sorted(unknown))}")
+    table.info["append_only"] = True
+    table.info["may_change"] = free
+
+    @event.listens_for(table, "after_create")
+    def _triggers(target: sa.Table, connection: sa.Connection, **_: object) -> None:
+        dialect = connection.dialect.name
+        kept = [column.name for column in target.columns if column.name not in free]
+        for statement in (
+            *append_only_sql(target.name, dialect, updatable=bool(free)),
+            *(kept_sql(target.name, dialect, kept) if free else ()),
+            *untruncated_sql(target.name, dialect),
+        ):
+            connection.exec_driver_sql(statement.replace("%", "%%"))

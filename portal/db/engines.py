@@ -1,0 +1,133 @@
+"""Connections to SQLite and to PostgreSQL, their limits, and which database is in use."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy import event
+from sqlalchemy.engine import Engine
+from sqlalchemy.orm import sessionmaker
+from sqlalchemy.pool import ConnectionPoolEntry
+
+from portal.db.sessions import Reading
+
+SQLITE_PRAGMAS: tuple[str, ...] = (
+    "journal_mode=WAL",
+    "synchronous=FULL",
+    "foreign_keys=ON",
+    "busy_timeout=30000",
+    "recursive_triggers=ON",  # or INSERT OR REPLACE deletes a row that refuses DELETE
+)
+
+
+@dataclass(frozen=True)
+class Limits:
+    """For how many seconds PostgreSQL lets a connection of the portal go on; 0: without an end.
+
+    *statement*: one statement. *lock*: its wait for somebody else's lock. *idle*: a transaction in which
+    nothing is asked, whose locks a node that has died would keep otherwise.
+    """
+
+    statement: int = 60
+    lock: int = 10
+    idle: int = 60
+
+    def sql(self) -> str:
+        """The statement that puts them in force for a connection."""
+        return (
+            f"SET statement_timeout = '{self.statement}s'; SET lock_timeout = '{self.lock}s'; "
+            f"SET idle_in_transaction_session_timeout = '{self.idle}s'; "
+            "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3"
+        )
+
+
+_POOL: Final[Mapping[str, Any]] = {"pool_size": 8, "max_overflow": 40, "pool_use_lifo": True}
+"""The connection that was used last is used next: it has the plans, and the answers of the last page."""
+
+_LOST_LINE: Final = {
+    "keepalives_idle": 10, "keepalives_interval": 5, "keepalives_count": 3, "tcp_user_timeout": 15_000,
+}  # fmt: skip
+"""In libpq's words: a server that fell silent is given up after some 15 to 25 seconds, not after a quarter of
+an hour or more. `Limits.sql` has the server do the same, lest a node that is gone keeps its locks."""
+
+
+class Database:
+    """One database and its two doors: *write* and *read*.
+
+    *url* is an SQLAlchemy URL of SQLite or PostgreSQL; ``postgresql://`` means psycopg 3.
+    """
+
+    begin_write = "BEGIN IMMEDIATE"
+
+    def __init__(self, url: str, limits: Limits = Limits()) -> None:
+        self.url = url
+        self.is_sqlite = url.startswith("sqlite")
+        if self.is_sqlite:
+            self.write = self._sqlite_engine(read_only=False)
+            self.read = self._sqlite_engine(read_only=True)
+        else:
+            self.write = self._postgres_engine(limits)
+            self.read = self.write.execution_options(postgresql_readonly=True)
+        self.sessions = sessionmaker(self.write, expire_on_commit=False)
+        self.readers = sessionmaker(self.read, class_=Reading, expire_on_commit=False, autoflush=False)
+
+    def _sqlite_engine(self, *, read_only: bool) -> Engine:
+        engine = sa.create_engine(self.url, connect_args={"timeout": 30}, **_POOL)
+
+        @event.listens_for(engine, "connect")
+        def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
+            connection.isolation_level = None  # the driver begins nothing by itself
+            for pragma in SQLITE_PRAGMAS:
+                connection.execute(f"PRAGMA {pragma}")
+            if read_only:
+                connection.execute("PRAGMA query_only=ON")
+
+        @event.listens_for(engine, "begin")
+        def _begin(connection: sa.Connection) -> None:
+            connection.exec_driver_sql("BEGIN" if read_only else self.begin_write)
+
+        @event.listens_for(engine, "checkin")
+        def _end(connection: Any, _record: ConnectionPoolEntry) -> None:
+            # SQLite may keep a transaction open whose COMMIT failed, and SQLAlchemy takes it for ended:
+            # whoever got this connection next could begin none, until the portal is started again.
+            if connection is not None and connection.in_transaction:
+                connection.rollback()
+
+        return engine
+
+    def _postgres_engine(self, limits: Limits) -> Engine:
+        asked = sa.make_url(self.url).query
+        sooner = {name: value for name, value in _LOST_LINE.items() if name not in asked}
+        engine = sa.create_engine(self.url, pool_pre_ping=True, connect_args=sooner, **_POOL)
+
+        # Said here and not in the address: a pooler in between would refuse it there.
+        @event.listens_for(engine, "connect")
+        def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
+            connection.execute(limits.sql())
+            connection.commit()
+
+        return engine
+
+    def dispose(self) -> None:
+        """Close all connections."""
+        self.write.dispose()
+        self.read.dispose()
+
+
+_current: Database | None = None
+
+
+def use(database: Database | None) -> None:
+    """Make *database* the one that `run` and `read` work on."""
+    global _current  # noqa: PLW0603 - one process, one installation
+    _current = database
+
+
+def current() -> Database:
+    """The database in use; a `RuntimeError` before `use`."""
+    if _current is None:
+        raise RuntimeError("no database is in use")
+    return _current
