@@ -379,6 +379,12 @@ def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
         )
 
 
+ON_POSTGRES = pytest.mark.parametrize(
+    "database", [pytest.param("postgres", marks=pytest.mark.postgres)], indirect=True
+)
+"""For a test whose `database` is PostgreSQL alone."""
+
+
 @pytest.fixture
 def forgetful(monkeypatch: pytest.MonkeyPatch) -> None:
     """Every page asks for all that it needs, as just after a write."""

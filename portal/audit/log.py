@@ -15,7 +15,7 @@ import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from functools import cache, partial
+from functools import partial
 from typing import Any, ClassVar, Final, TypeVar
 
 import sqlalchemy as sa
@@ -138,7 +138,9 @@ def _write(session: Session) -> None:
     if not waiting:
         return
     size = _taken(session, len(waiting))
-    known = _nodes(session, merkle.frontier(size))
+    # Only those that get their sibling now: for every second entry, none.
+    completed = [key for key in merkle.frontier(size) if (key[1] + 2) << key[0] <= size + len(waiting)]
+    known = _nodes(session, completed)
     new: list[dict[str, Any]] = []
     for position, row in enumerate(waiting, start=size):
         row["position"] = position
@@ -151,20 +153,14 @@ def _write(session: Session) -> None:
 
 def _taken(session: Session, count: int) -> int:
     """Take *count* places at the end of the log, and with them the lock on its head; where they begin."""
-    size = session.connection().scalar(_TAKE, {"count": count})
-    if size is None:
+    while not (grown := _grow(session, count)):
         _make_head(session)
-        size = session.connection().scalar(_TAKE, {"count": count})
-    assert size is not None
-    return int(size) - count
+    return int(grown[0].size) - count
 
 
-_TAKE: Final = (
-    sa.update(LogHead)
-    .where(LogHead.id == 1)
-    .values(size=LogHead.size + sa.bindparam("count"))
-    .returning(LogHead.size)
-)
+@db.prepared
+def _grow(count: int) -> sa.Executable:
+    return sa.update(LogHead).where(LogHead.id == 1).values(size=LogHead.size + count).returning(LogHead.size)
 
 
 def _locked_head(session: Session) -> LogHead:
@@ -182,28 +178,10 @@ def _make_head(session: Session) -> None:
 
 
 def _nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int], bytes]:
-    if not keys:
-        return {}
-    given = {
-        f"{name}{number}": part
-        for number, key in enumerate(keys)
-        for name, part in zip("lp", key, strict=True)
-    }
-    found = session.connection().execute(_asking_for(len(keys)), given)
-    nodes = {(level, place): value for level, place, value in found}
+    nodes = {(row.level, row.place): row.hash for row in db.rows(session, LogNode, keys)}
     if len(nodes) != len(set(keys)):
         raise Inconsistent(say("Nodes of the log are missing from the database. Restore it from a backup."))
     return nodes
-
-
-@cache
-def _asking_for(count: int) -> sa.Select[int, int, bytes]:
-    """The statement for so many nodes. Not ``(level, place) IN …``: for that SQLite reads the whole table."""
-    each = (
-        (LogNode.level == sa.bindparam(f"l{number}")) & (LogNode.place == sa.bindparam(f"p{number}"))
-        for number in range(count)
-    )
-    return sa.select(LogNode.level, LogNode.place, LogNode.hash).where(sa.or_(*each))
 
 
 def _computed(session: Session, compute: Callable[[merkle.Read], T]) -> T:

@@ -10,7 +10,7 @@ PostgreSQL a use case locks the row that decides (`lock`).
 
 from portal.db.columns import KEPT, PASSING, Base, Digest, Id, Instant, Json, append_only, choice
 from portal.db.engines import Database, Limits, current, use
-from portal.db.locks import in_turn, lock
+from portal.db.locks import hold, in_turn, lock, share
 from portal.db.migrating import is_at_head, is_behind, is_known, migrate, revision_of, take_your_time
 from portal.db.sessions import Reading, once, time_of
 from portal.db.statements import (
@@ -24,6 +24,7 @@ from portal.db.statements import (
     json_field,
     prepared,
     row,
+    rows,
 )
 from portal.db.transactions import (
     before_commit,
@@ -38,8 +39,9 @@ from portal.db.transactions import (
 
 __all__ = [
     "KEPT", "PASSING", "Base", "Database", "Digest", "Id", "Instant", "Json", "Limits", "Reading",
-    "append_only", "before_commit", "bulk_copy", "bulk_insert", "choice", "clock", "current",
-    "first", "has_committed", "holds", "in_turn", "insert", "insert_new", "is_at_head", "is_behind",
-    "is_known", "json_field", "lock", "look_again", "migrate", "once", "one_page", "prepared",
-    "read", "revision_of", "row", "run", "take_your_time", "time_of", "transaction", "use", "watch",
+    "append_only", "before_commit", "bulk_copy", "bulk_insert", "choice", "clock", "current", "first",
+    "has_committed", "hold", "holds", "in_turn", "insert", "insert_new", "is_at_head", "is_behind",
+    "is_known", "json_field", "lock", "look_again", "migrate", "once", "one_page", "prepared", "read",
+    "revision_of", "row", "rows", "run", "share", "take_your_time", "time_of", "transaction", "use",
+    "watch",
 ]  # fmt: skip

@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable
 from datetime import UTC, datetime
 from enum import StrEnum
-from typing import Any, Final, cast
+from typing import Any, ClassVar, Final, cast
 
 import sqlalchemy as sa
 from sqlalchemy import event, types
@@ -111,6 +111,9 @@ def choice(enum: type[StrEnum], name: str) -> types.Enum:
 
 class Base(DeclarativeBase):
     """What every table is declared on; constraints get predictable names for migrations."""
+
+    is_shared: ClassVar[bool] = False
+    """Whether `portal.db.share` is used on its rows."""
 
     metadata = sa.MetaData(
         naming_convention={

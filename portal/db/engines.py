@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import select
+import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -9,6 +11,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy import event
 from sqlalchemy.engine import Engine
+from sqlalchemy.exc import InvalidatePoolError
 from sqlalchemy.orm import sessionmaker
 from sqlalchemy.pool import ConnectionPoolEntry
 
@@ -52,6 +55,17 @@ _LOST_LINE: Final = {
 }  # fmt: skip
 """In libpq's words: a server that fell silent is given up after some 15 to 25 seconds, not after a quarter of
 an hour or more. `Limits.sql` has the server do the same, lest a node that is gone keeps its locks."""
+
+
+_JUST_NOW: Final = 0.5
+"""Seconds for which a connection that has worked is not tried out before it is used again."""
+
+
+def _has_news(connection: Any) -> bool:
+    """Whether the server has said something unasked, or hung up: it does when it ends a connection."""
+    line = select.poll()
+    line.register(connection.fileno(), select.POLLIN)
+    return bool(line.poll(0))
 
 
 class Database:
@@ -101,13 +115,26 @@ class Database:
     def _postgres_engine(self, limits: Limits) -> Engine:
         asked = sa.make_url(self.url).query
         sooner = {name: value for name, value in _LOST_LINE.items() if name not in asked}
-        engine = sa.create_engine(self.url, pool_pre_ping=True, connect_args=sooner, **_POOL)
+        engine = sa.create_engine(self.url, connect_args=sooner, **_POOL)
 
         # Said here and not in the address: a pooler in between would refuse it there.
         @event.listens_for(engine, "connect")
         def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
             connection.execute(limits.sql())
             connection.commit()
+
+        @event.listens_for(engine, "checkin")
+        def _given_back(_connection: Any, record: ConnectionPoolEntry) -> None:
+            record.info["idle since"] = time.monotonic()
+
+        @event.listens_for(engine, "checkout")
+        def _taken(connection: Any, record: ConnectionPoolEntry, _proxy: object) -> None:
+            since = record.info.get("idle since")
+            try:
+                if since is not None and (time.monotonic() - since > _JUST_NOW or _has_news(connection)):
+                    engine.dialect.do_ping(connection)
+            except engine.dialect.loaded_dbapi.Error as error:
+                raise InvalidatePoolError from error  # the pool connects anew, and whoever asked sees nothing
 
         return engine
 

@@ -53,9 +53,10 @@ class Reading(Session):
 
     def end(self) -> None:
         """Give the connection back. At a ROLLBACK psycopg would have the server forget all its plans."""
-        with self:
-            if not is_sqlite(self):
-                self.commit()
+        if self.in_transaction():
+            with self:
+                if not is_sqlite(self):
+                    self.commit()
 
 
 def once(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from functools import cache
-from typing import Any, Concatenate, ParamSpec, TypeVar, overload
+from itertools import islice
+from typing import Any, Concatenate, Final, ParamSpec, TypeVar, overload
 
 import sqlalchemy as sa
 from sqlalchemy import types
@@ -17,11 +18,40 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from sqlalchemy.sql.functions import FunctionElement
 
 from portal.db.columns import Base
-from portal.db.sessions import is_sqlite, once
+from portal.db.compiled import Compiled
+from portal.db.sessions import Reading, is_sqlite, once
 
 P = ParamSpec("P")
 T = TypeVar("T")
 M = TypeVar("M", bound=Base)
+
+_FEW: Final = 8
+"""Up to so many ids that are asked for, or rows that are inserted, each number has a statement of its own."""
+_compiled: dict[Hashable, Compiled] = {}
+
+
+def rows_of(
+    session: Session,
+    build: Callable[..., sa.Executable],
+    shape: tuple[Hashable, ...],
+    given: Mapping[str, Any],
+) -> Sequence[Any]:
+    """The rows of ``build(*shape)``, whose placeholders are *given*; it is built once (for this package)."""
+    bind = session.get_bind()
+    key = bind.dialect.name, build, shape
+    if (statement := _compiled.get(key)) is None:
+        statement = _compiled[key] = Compiled(build(*shape), bind.dialect)
+    # At READ COMMITTED each statement sees its own moment anyway, and who only reads holds no lock.
+    is_alone = isinstance(session, Reading) and not session.in_transaction() and not is_sqlite(session)
+    if is_alone and statement.is_select and isinstance(bind, sa.Engine):
+        return statement.rows_alone(bind, given)
+    return statement.rows(_flushed(session), given)
+
+
+def _flushed(session: Session) -> sa.Connection:
+    if session.autoflush:
+        session.flush()
+    return session.connection()
 
 
 @overload
@@ -29,25 +59,37 @@ def prepared(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, 
 @overload
 def prepared(build: Callable[P, sa.Executable]) -> Callable[Concatenate[Session, P], Sequence[Any]]: ...
 def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
-    """What gives the rows of the SELECT that *build* makes; for what every page or sign-off asks.
+    """What gives the rows of the statement that *build* makes; for what pages and sign-offs ask.
 
     Putting a statement together and keeping track of its rows take several times as long as the database.
     So *build* is called once, with placeholders for its arguments, and the rows have their model's columns
-    but cannot be changed. Arguments are given by position; a tuple is for ``IN``, and an empty one finds
-    nothing. It is asked `once`, unless one of them is a time.
+    but cannot be changed. Arguments are given by position; a tuple of ids is for ``IN``, and an empty one
+    finds nothing. It is asked `once`, unless one of them is a time.
     """
     names = tuple(inspect.signature(build).parameters)
-    statement = cache(lambda: build(*map(sa.bindparam, names)))
+    for_many = cache(lambda: build(*map(sa.bindparam, names)))
 
-    def rows(session: Session, *given: Any) -> Sequence[Any]:
-        return _rows(session, statement(), dict(zip(names, given, strict=True)))
+    def for_few(*places: str | tuple[str, ...]) -> Any:
+        return build(
+            *(sa.bindparam(one) if isinstance(one, str) else [*map(sa.bindparam, one)] for one in places)
+        )
 
-    remembered = once(rows)
+    def afresh(session: Session, *given: Any) -> Sequence[Any]:
+        values, places = dict(zip(names, given, strict=True)), list[str | tuple[str, ...]](names)
+        for number, one in enumerate(given):
+            if isinstance(one, tuple):
+                if len(one) > _FEW:
+                    return _flushed(session).execute(for_many(), values).all()
+                each = {f"{names[number]}__{place}": value for place, value in enumerate(one)}
+                values, places[number] = values | each, tuple(each)
+        return rows_of(session, for_few, tuple(places), values)
+
+    remembered = once(afresh)
 
     def ask(session: Session, *given: Any) -> Sequence[Any]:
         if () in given:
             return ()
-        return (rows if any(isinstance(one, datetime) for one in given) else remembered)(session, *given)
+        return (afresh if any(isinstance(one, datetime) for one in given) else remembered)(session, *given)
 
     return ask
 
@@ -57,6 +99,21 @@ def row(session: Session, model: type[M], *key: Any) -> M | None:
     return first(_with_key(session, model.__table__, key))
 
 
+def rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> Sequence[M]:
+    """Those rows of *model* that there are with these primary keys, some dozens at most; in any order."""
+    given = {f"key_{n}_{place}": part for n, key in enumerate(keys) for place, part in enumerate(key)}
+    return rows_of(session, _by_keys, (model.__table__, len(keys)), given) if keys else ()
+
+
+def _by_keys(table: sa.FromClause, count: int) -> sa.Executable:
+    """Not ``(a, b) IN …``, for which SQLite reads the whole table; nor OR, for which PostgreSQL may."""
+    parts = list(enumerate(table.primary_key))
+    return sa.union_all(*(
+        table.select().where(*(column == sa.bindparam(f"key_{n}_{place}") for place, column in parts))
+        for n in range(count)
+    ))  # fmt: skip
+
+
 def first(rows: Sequence[T]) -> T | None:
     """The first of *rows*; None if there is none."""
     return rows[0] if rows else None
@@ -64,19 +121,17 @@ def first(rows: Sequence[T]) -> T | None:
 
 @once
 def _with_key(session: Session, table: sa.FromClause, key: tuple[Any, ...]) -> Sequence[Any]:
-    given = {column.name: part for column, part in zip(table.primary_key, key, strict=True)}
-    return _rows(session, _by_key(table), given)
+    return rows_of(session, by_key, (table,), keyed(table, key))
 
 
-@cache
-def _by_key(table: sa.FromClause) -> sa.Executable:
+def by_key(table: sa.FromClause) -> sa.Select[Any]:
+    """The SELECT of one row, whose placeholders `keyed` fills (for this package)."""
     return table.select().where(*(column == sa.bindparam(column.name) for column in table.primary_key))
 
 
-def _rows(session: Session, statement: sa.Executable, given: Mapping[str, Any]) -> Sequence[Any]:
-    if session.autoflush:
-        session.flush()
-    return session.connection().execute(statement, given).all()
+def keyed(table: sa.FromClause, key: tuple[Any, ...]) -> dict[str, Any]:
+    """The parts of a primary key, by their columns' names (for this package)."""
+    return {column.name: part for column, part in zip(table.primary_key, key, strict=True)}
 
 
 def holds(column: sa.ColumnElement[str] | Any, words: Iterable[Iterable[str]]) -> sa.ColumnElement[bool]:
@@ -124,36 +179,37 @@ def insert(session: Session, table: type[Base]) -> Any:
 
 def insert_new(session: Session, table: type[Base], key: str, /, **values: Any) -> bool:
     """Insert a row unless its unique column *key* is taken; whether it was. For what every act writes."""
-    return bool(_rows(session, _inserting(is_sqlite(session), table, key), values))
+    return bool(rows_of(session, _unless_taken, (is_sqlite(session), table.__table__, key, *values), values))
 
 
-@cache
-def _inserting(is_sqlite: bool, table: Any, key: str) -> Any:
-    statement: Any = (sqlite.insert if is_sqlite else postgresql.insert)(table.__table__)
-    return statement.on_conflict_do_nothing(index_elements=[key]).returning(table.__table__.c[key])
+def _unless_taken(on_sqlite: bool, table: sa.Table, key: str, *names: str) -> Any:
+    statement: Any = (sqlite.insert if on_sqlite else postgresql.insert)(table)
+    statement = statement.values({name: sa.bindparam(name) for name in names})
+    return statement.on_conflict_do_nothing(index_elements=[key]).returning(table.c[key])
 
 
-@cache
-def _into(table: sa.Table) -> sa.Insert:
-    return table.insert()
+def _inserting(table: sa.Table, count: int, *names: str) -> sa.Insert:
+    return table.insert().values(
+        [
+            {name: sa.bindparam(f"{name}__{n}", type_=table.c[name].type) for name in names}
+            for n in range(count)
+        ]
+    )
 
 
 def bulk_insert(
     session: Session, table: sa.FromClause, rows: Iterable[Mapping[str, Any]], *, batch: int = 5_000
 ) -> int:
-    """Insert many rows in batches, so that memory does not grow with their number; how many."""
+    """Insert rows past the ORM, in batches, so that memory does not grow with their number; how many."""
     assert isinstance(table, sa.Table)
-    waiting: list[Mapping[str, Any]] = []
-    count = 0
-    for row in rows:
-        waiting.append(row)
-        if len(waiting) == batch:
-            session.execute(_into(table), waiting)
-            count += len(waiting)
-            waiting = []
-    if waiting:
-        session.execute(_into(table), waiting)
-        count += len(waiting)
+    left, count = iter(rows), 0
+    while some := list(islice(left, batch)):
+        count += len(some)
+        if len(some) > _FEW or len(some[0]) < len(table.columns):  # defaults are SQLAlchemy's business
+            session.execute(table.insert(), some)
+        else:
+            given = {f"{name}__{n}": value for n, one in enumerate(some) for name, value in one.items()}
+            rows_of(session, _inserting, (table, len(some), *some[0]), given)
     return count
 
 

@@ -147,6 +147,9 @@ class Revision(Base):
     kind: Mapped[RevisionKind] = mapped_column(choice(RevisionKind, "revision_kind"))
     published_at: Mapped[datetime] = mapped_column(Instant)
     published_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    subject: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="the document's, by language; null: published before this was kept"
+    )
 
     __table_args__ = (sa.UniqueConstraint("letter_id", "number"), sa.Index("ix_revision_digest", "digest"))
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
@@ -237,6 +236,23 @@ def letter_of(session: Session, letter_id: str) -> LetterView:
     return _view(session, row)
 
 
+@dataclass(frozen=True)
+class Published:
+    """A revision, and its campaign; *superseded*: there is a newer one, or the letter was given up."""
+
+    revision: RevisionSummary
+    campaign_id: str
+    superseded: bool
+
+
+def published(session: Session, letter_id: str, revision_id: str) -> Published:
+    """How a revision of the letter stands, for other rooms (no access check). Raises `NotFound`."""
+    for newer, row in enumerate(_without_texts(session, letter_id)):
+        if row.id == revision_id:
+            return Published(_summary(letter_id, row), row.campaign_id, bool(newer or row.abandoned_at))
+    raise NotFound
+
+
 # --- the working copy -----------------------------------------------------------------------------
 
 
@@ -343,6 +359,7 @@ def add_revision(
         number=(view.latest.number if view.latest else 0) + 1,
         digest=document.digest,
         document=document.as_json(),
+        subject=dict(document.subject),
         note=note,
         kind=kind,
         published_at=act.at,
@@ -553,19 +570,24 @@ def _supplemented(session: Session, stored: Mapping[str, Any]) -> Supplemented:
 @db.once
 def _summaries(session: Session, letter_id: str) -> tuple[RevisionSummary, ...]:
     """The letter's revisions, newest first; their texts, of many pages, stay in the database."""
-    return tuple(
-        RevisionSummary(id_, letter_id, number, digest, json.loads(text), note, kind, at)
-        for id_, number, digest, text, note, kind, at in _without_texts(session, letter_id)
+    return tuple(_summary(letter_id, row) for row in _without_texts(session, letter_id))
+
+
+def _summary(letter_id: str, row: Any) -> RevisionSummary:
+    return RevisionSummary(
+        row.id, letter_id, row.number, row.digest, row.subject, row.note, row.kind, row.published_at
     )
 
 
 @db.prepared
 def _without_texts(letter_id: str) -> sa.Executable:
+    subject = sa.func.coalesce(Revision.subject, db.json_field(Revision.document, "subject"))
     query = sa.select(
-        Revision.id, Revision.number, Revision.digest, db.json_field(Revision.document, "subject"),
-        Revision.note, Revision.kind, Revision.published_at,
+        Revision.id, Revision.number, Revision.digest, subject.label("subject"), Revision.note, Revision.kind,
+        Revision.published_at, Letter.campaign_id, Letter.abandoned_at,
     )  # fmt: skip
-    return query.where(Revision.letter_id == letter_id).order_by(Revision.number.desc())
+    query = query.where(Revision.letter_id == letter_id, Letter.id == Revision.letter_id)
+    return query.order_by(Revision.number.desc())
 
 
 def _revision(row: Revision) -> RevisionView:

@@ -64,6 +64,15 @@ def people(session: Session, person_ids: Iterable[str]) -> Mapping[str, PersonVi
     return {row.id: _person_view(row) for row in _by_id(session, tuple(sorted(person_ids)))}
 
 
+def directory(name: str) -> sa.Subquery:
+    """All people, for other rooms to join under this *name*; as with `people`, they decide who may see it.
+
+    Its columns: ``id``, ``name``, ``email``, ``language``, ``disabled``.
+    """
+    disabled = Person.disabled_at.is_not(None).label("disabled")
+    return sa.select(Person.id, Person.name, Person.email, Person.language, disabled).subquery(name)
+
+
 def find_person(session: Session, email: str) -> PersonView | None:
     """Whoever signs in with this address, or None."""
     row = db.first(_by_address(session, address_key(email)))

@@ -30,8 +30,10 @@ def _is_plain(value: Any) -> bool:
     """
     kind = type(value)
     if kind is dict:
-        names_are = all(type(name) is str and name.isascii() for name in value)
-        return names_are and all(map(_is_plain, value.values()))
+        for name, one in value.items():
+            if not (type(name) is str and name.isascii() and (type(one) is str or _is_plain(one))):
+                return False
+        return True
     if kind is list:
         return all(map(_is_plain, value))
     return kind is str or kind is bool or value is None or (kind is int and abs(value) < 2**53)

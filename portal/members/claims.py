@@ -2,52 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal import db
 from portal.audit import log
 from portal.identity import service as identity
 from portal.kernel.act import Act, new_id
 from portal.kernel.sentence import say
 from portal.kernel.states import move
-from portal.members.authority_rules import AuthorityKind, Basis, Standing
+from portal.members.authority_rules import AuthorityKind, Basis
 from portal.members.model import AUTHORITY_MOVES, Authority, AuthorityState, Seat
 
 OPEN = (AuthorityState.claimed, AuthorityState.verified)
-
-
-@dataclass(frozen=True)
-class OfSeat:
-    """What a seat's claims come to: the verified one, and the one that waits, as far as there are such."""
-
-    standing: Standing | None = None
-    waiting: Authority | None = None
-
-
-@db.prepared
-def open_claims(seat_ids: tuple[str, ...]) -> sa.Select[Authority]:
-    """The claims of these seats that are verified, or wait."""
-    is_open = sa.or_(*(Authority.state == one for one in OPEN))
-    return sa.select(Authority).where(Authority.seat_id.in_(seat_ids), is_open)
-
-
-def by_seat(rows: Sequence[Authority], names: Mapping[str, str]) -> Mapping[str, OfSeat]:
-    """What `open_claims` gave, by seat; a seat has at most one of each kind (unique indexes).
-
-    *names* are the present ones of the people who verified.
-    """
-    verified = {row.seat_id: row for row in rows if row.state is AuthorityState.verified}
-    waiting = {row.seat_id: row for row in rows if row.state is AuthorityState.claimed}
-    return {
-        seat_id: OfSeat(
-            _standing(verified[seat_id], names) if seat_id in verified else None, waiting.get(seat_id)
-        )
-        for seat_id in {*verified, *waiting}
-    }
 
 
 def names_of(session: Session, person_ids: Iterable[str | None]) -> Mapping[str, str]:
@@ -59,13 +27,6 @@ def names_of(session: Session, person_ids: Iterable[str | None]) -> Mapping[str,
 def basis_of(row: Authority) -> Basis:
     """What a claim rests on."""
     return Basis(row.kind, row.basis, row.document_date, row.valid_until)
-
-
-def _standing(row: Authority, names: Mapping[str, str]) -> Standing:
-    assert row.verified_at is not None and row.verified_name is not None  # noqa: PT018 - ck_authority_verified_whole
-    return Standing(
-        row.id, basis_of(row), row.verified_at, row.verified_name, names.get(row.verified_by or "", "")
-    )
 
 
 def add(session: Session, act: Act, seat: Seat, basis: Basis, *, claimed_by: str | None) -> Authority:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from typing import Final
+from typing import Any, Final
 
 import sqlalchemy as sa
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.audit import log
@@ -25,71 +25,107 @@ from portal.kernel.act import (
 from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound, Problem
 from portal.kernel.sentence import Sentence, say
 from portal.members import claims, notices
-from portal.members.authority_rules import BINDING, MAX_WORDS, effective
-from portal.members.claims import OfSeat
-from portal.members.model import Member, Seat
-from portal.members.registry import member_names
+from portal.members.authority_rules import BINDING, MAX_WORDS, Basis, Standing, effective
+from portal.members.model import Authority, AuthorityState, Member, Seat
 from portal.members.values import Recipient, SeatView
 
 ROLES: Final = "roles"
 """What the proof for changing roles is bound to, beside the seat and the roles."""
 END: Final = "end"
 """What the proof for ending a seat is bound to, beside the seat."""
+_AT_ONCE: Final = 5_000
+"""Ids in one statement; SQLite allows 32,766 parameters."""
+_BASIS: Final = ("kind", "basis", "document_date", "valid_until")
+_LIVE: Final = Seat.ended_at.is_(None)
 
 
 def seat_views(session: Session, rows: Iterable[Seat]) -> tuple[SeatView, ...]:
-    """The frozen values of rows (for this room)."""
-    seats = list(rows)
-    claimed = claims.open_claims(session, tuple(seat.id for seat in seats))
-    verifiers = {row.verified_by for row in claimed if row.verified_by}
-    people = identity.people(session, {seat.person_id for seat in seats} | verifiers)
-    names = member_names(session, {seat.member_id for seat in seats if seat.member_id})
-    found = claims.by_seat(claimed, {key: one.name for key, one in people.items()})
+    """The frozen values of rows, in their order (for this room)."""
+    ids = tuple(row.id for row in rows)
+    found: dict[str, Any] = {}
+    for start in range(0, len(ids), _AT_ONCE):
+        found.update((row.id, row) for row in _with_ids(session, ids[start : start + _AT_ONCE]))
+    return _views(session, (found[one] for one in ids))
+
+
+def _whole(*which: sa.ColumnElement[bool]) -> sa.Executable:
+    """Seats with person, member and claims: at most one is verified, and one waits (unique indexes)."""
+    person, verifier = identity.directory("seated"), identity.directory("verifier")
+    stands, waits = aliased(Authority), aliased(Authority)
+    columns = (
+        Seat, person.c.name, person.c.email, person.c.language, person.c.disabled, Member.names,
+        stands.verified_at, stands.verified_name, verifier.c.name.label("verifier"),
+        *(getattr(stands, name).label(f"stands_{name}") for name in ("id", *_BASIS)),
+        *(getattr(waits, name).label(f"waits_{name}") for name in ("id", *_BASIS)),
+    )  # fmt: skip
+    return (
+        sa.select(*columns)
+        .join_from(Seat, person, person.c.id == Seat.person_id)
+        .outerjoin(Member, Member.id == Seat.member_id)
+        .outerjoin(stands, (stands.seat_id == Seat.id) & (stands.state == AuthorityState.verified))
+        .outerjoin(waits, (waits.seat_id == Seat.id) & (waits.state == AuthorityState.claimed))
+        .outerjoin(verifier, verifier.c.id == stands.verified_by)
+        .where(*which)
+        .order_by(Seat.id)
+    )
+
+
+def _views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
     at = db.time_of(session)
     views = []
-    for seat in seats:
-        person, of = people[seat.person_id], found.get(seat.id, OfSeat())
-        granted = frozenset(Role(role) for role in seat.roles)
+    for row in rows:
+        granted = frozenset(map(Role, row.roles))
+        standing = row.stands_id and Standing(
+            row.stands_id, _basis(row, "stands"), row.verified_at, row.verified_name, row.verifier or ""
+        )
         views.append(
             SeatView(
-                seat.id, seat.person_id, person.name, person.email, person.language, seat.member_id,
-                names[seat.member_id] if seat.member_id else None,
-                effective(granted, of.standing, name=person.name, at=at), granted, seat.title, of.standing,
-                of.waiting.id if of.waiting else None,
-                claims.basis_of(of.waiting) if of.waiting else None, seat.ended_at, person.disabled,
+                row.id, row.person_id, row.name, row.email, row.language, row.member_id, row.names,
+                effective(granted, standing, name=row.name, at=at), granted, row.title, standing,
+                row.waits_id, row.waits_id and _basis(row, "waits"), row.ended_at, row.disabled,
             )
         )  # fmt: skip
     return tuple(views)
 
 
-def _live(*which: sa.ColumnElement[bool]) -> sa.Select[Seat]:
-    return sa.select(Seat).where(*which, Seat.ended_at.is_(None)).order_by(Seat.id)
+def _basis(row: Any, claim: str) -> Basis:
+    return Basis(*(getattr(row, f"{claim}_{name}") for name in _BASIS))
 
 
 @db.prepared
-def _of_person(person_id: str) -> sa.Select[Seat]:
-    return _live(Seat.person_id == person_id)
+def _with_ids(ids: tuple[str, ...]) -> sa.Executable:
+    return _whole(Seat.id.in_(ids))
 
 
 @db.prepared
-def _of_members(member_ids: tuple[str, ...]) -> sa.Select[Seat]:
-    return _live(Seat.member_id.in_(member_ids))
+def _of_person(person_id: str) -> sa.Executable:
+    return _whole(Seat.person_id == person_id, _LIVE)
 
 
 @db.prepared
-def _of_association() -> sa.Select[Seat]:
-    return _live(Seat.member_id.is_(None))
+def _of_members(member_ids: tuple[str, ...]) -> sa.Executable:
+    return _whole(Seat.member_id.in_(member_ids), _LIVE)
 
 
 @db.prepared
-def _seated_at(member_id: str) -> sa.Executable:
-    seats = _live(Seat.member_id == member_id, Member.id == Seat.member_id)
-    return seats.with_only_columns(Seat.id, Seat.person_id, Member.names)
+def _of_association() -> sa.Executable:
+    return _whole(Seat.member_id.is_(None), _LIVE)
+
+
+@db.prepared
+def _recipients(member_id: str) -> sa.Executable:
+    person = identity.directory("seated")
+    return (
+        sa.select(Seat.id, person.c.email, person.c.language, person.c.name, Member.names)
+        .where(person.c.id == Seat.person_id, Member.id == Seat.member_id)
+        .where(Seat.member_id == member_id, _LIVE, ~person.c.disabled)
+        .order_by(Seat.id)
+    )
 
 
 def seats_of(session: Session, person_id: str) -> tuple[SeatView, ...]:
     """The live seats of a person, oldest first."""
-    return seat_views(session, _of_person(session, person_id))
+    return _views(session, _of_person(session, person_id))
 
 
 def seat_for_session(session: Session, person_id: str, seat_id: str | None) -> tuple[SeatView | None, int]:
@@ -108,10 +144,10 @@ def seat_for_session(session: Session, person_id: str, seat_id: str | None) -> t
 
 def seat(session: Session, seat_id: str) -> SeatView:
     """A seat by id, live or ended. Raises `NotFound`."""
-    row = session.get(Seat, seat_id)
-    if row is None:
+    found = db.first(_views(session, _with_ids(session, (seat_id,))))
+    if found is None:
         raise NotFound
-    return seat_views(session, [row])[0]
+    return found
 
 
 def get_seat(session: Session, act: Act, *, seat_id: str) -> SeatView:
@@ -141,13 +177,7 @@ def live_seats(session: Session, member_id: str | None, *roles: Role) -> tuple[S
 
 def recipients(session: Session, member_id: str) -> tuple[Recipient, ...]:
     """Everybody with a live seat at a member whose account is not disabled: those that `live_seats` gives."""
-    found = _seated_at(session, member_id)
-    people = identity.people(session, {person_id for _id, person_id, _names in found})
-    return tuple(
-        Recipient(seat_id, one.email, one.language, one.name, names)
-        for seat_id, person_id, names in found
-        if not (one := people[person_id]).disabled
-    )
+    return tuple(Recipient(*row) for row in _recipients(session, member_id))
 
 
 def live_seats_of(
@@ -155,10 +185,10 @@ def live_seats_of(
 ) -> Mapping[str, tuple[SeatView, ...]]:
     """As `live_seats`, of many members in as few statements as of one; members without any are left out."""
     ids = sorted(set(member_ids))
-    rows: list[Seat] = []
-    for start in range(0, len(ids), 5_000):  # SQLite allows 32,766 parameters
-        rows += _of_members(session, tuple(ids[start : start + 5_000]))
-    seats = [seat for seat in seat_views(session, rows) if not roles or seat.roles & set(roles)]
+    rows: list[Any] = []
+    for start in range(0, len(ids), _AT_ONCE):
+        rows += _of_members(session, tuple(ids[start : start + _AT_ONCE]))
+    seats = [seat for seat in _views(session, rows) if not roles or seat.roles & set(roles)]
     found: dict[str, tuple[SeatView, ...]] = {}
     for seat in seats:
         if seat.member_id is not None and not seat.rests:
@@ -169,7 +199,7 @@ def live_seats_of(
 def _with_the_resting(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
     """As `live_seats`, with those of people whose account is disabled: such seats rest."""
     rows = _of_association(session) if member_id is None else _of_members(session, (member_id,))
-    return seat_views(session, rows)
+    return _views(session, rows)
 
 
 def require_seats(

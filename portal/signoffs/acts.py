@@ -76,7 +76,8 @@ def sign(
     """
     about = receipts.about(round_id, shown)
     require(act, Permission.signoff_place, member_id=act.member_id, about=about)
-    row = db.lock(session, Round, round_id)
+    # An answer depends on no other member's: members sign side by side, and whoever counts waits for all.
+    row = db.share(session, Round, round_id)
     line = roll_line_of(session, act, row)
     decision = decision_of(decision)
     repeated = placed_by(session, line, key)
@@ -294,9 +295,8 @@ def _of_form(round_id: str, member_id: str, key: str) -> sa.Select[Signoff]:
 
 @db.prepared
 def _last_sequence(round_id: str, member_id: str) -> sa.Executable:
-    return sa.select(sa.func.max(Signoff.sequence)).where(
-        Signoff.round_id == round_id, Signoff.member_id == member_id
-    )
+    own = sa.select(Signoff.sequence).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
+    return own.order_by(Signoff.sequence.desc()).limit(1)
 
 
 def place(
@@ -320,8 +320,8 @@ def place(
 
     *recorded* is for `recording`, which tells the member in other words.
     """
-    (last,) = _last_sequence(session, view.id, line.member_id)[0]
-    signoff_id, sequence = new_id(), (last or 0) + 1
+    last = db.first(_last_sequence(session, view.id, line.member_id))
+    signoff_id, sequence = new_id(), last.sequence + 1 if last else 1
     consents = None if given is None else given.as_json()
     document = receipts.signoff_act(
         act,
@@ -345,14 +345,14 @@ def place(
         recorded=recorded,
         after_number=after_number,
     )  # fmt: skip
-    row = Signoff(
-        id=signoff_id, round_id=view.id, member_id=line.member_id, sequence=sequence, key=key,
-        decision=decision, consents=consents, submission_id=submission.id,
-        submission_digest=submission.digest, works=submission.works, act=document,
-        digest=digest_of(document), person_id=act.person_id, at=act.at,
-    )  # fmt: skip
-    session.add(row)
-    session.flush()
+    columns = {
+        "id": signoff_id, "round_id": view.id, "member_id": line.member_id, "sequence": sequence, "key": key,
+        "decision": decision, "consents": consents, "submission_id": submission.id,
+        "submission_digest": submission.digest, "works": submission.works, "act": document,
+        "digest": digest_of(document), "person_id": act.person_id, "at": act.at,
+    }  # fmt: skip
+    db.bulk_insert(session, Signoff.__table__, [columns])
+    row = Signoff(**columns)
     if objection is not None:
         _reserve(session, act, view, row, objection)
     # Neither member nor decision, although strangers see only a commitment: staff read this too.

@@ -71,10 +71,13 @@ class Submission:
 
 
 def roll_line_of(session: Session, act: Act, row: Round) -> RollEntry:
-    """The acting member's line of the roll. Raises `NotFound`, `Forbidden` for the association."""
+    """The acting member's line of the roll, locked: a member does one thing at a time.
+
+    Raises `NotFound`, `Forbidden` for the association.
+    """
     if act.member_id is None:
         raise Forbidden(say("Sign-offs are the members’; the association cannot place one."))
-    line = db.row(session, RollEntry, row.id, act.member_id)
+    line = db.hold(session, RollEntry, row.id, act.member_id)
     if line is None:
         raise NotFound(say("Your company is not on the roll of this vote."))
     return line

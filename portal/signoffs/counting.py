@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.drafting import service as drafting
@@ -68,18 +68,12 @@ def _acts_of(round_id: str, member_id: str) -> sa.Select[Signoff]:
 
 @db.prepared
 def _latest_acts(round_id: str) -> sa.Select[Signoff]:
-    latest = (
-        sa.select(Signoff.member_id, sa.func.max(Signoff.sequence).label("sequence"))
-        .where(Signoff.round_id == round_id)
-        .group_by(Signoff.member_id)
-        .subquery()
-    )
-    return (
-        sa.select(Signoff)
-        .join(latest, (Signoff.member_id == latest.c.member_id) & (Signoff.sequence == latest.c.sequence))
-        .where(Signoff.round_id == round_id)
-        .order_by(Signoff.member_id)
-    )
+    """One look into the index for each line of the roll, also while the planner takes the table for empty."""
+    own = aliased(Signoff)
+    acts = sa.select(own.id).where(own.round_id == RollEntry.round_id, own.member_id == RollEntry.member_id)
+    latest = acts.order_by(own.sequence.desc()).limit(1).correlate(RollEntry).scalar_subquery()
+    query = sa.select(Signoff).join_from(RollEntry, Signoff, Signoff.id == latest)
+    return query.where(RollEntry.round_id == round_id).order_by(RollEntry.member_id)
 
 
 @db.prepared
@@ -364,10 +358,9 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
 
     With *reader* (a member's id) the rule names no other member: who must approve is not theirs to know.
     """
-    letter = drafting.letter_of(session, row.letter_id)
     made = amendments(session, row.id)
-    text = made[-1].revision_id if made else row.revision_id
-    revision = next(one for one in letter.revisions if one.id == text)
+    text = drafting.published(session, row.letter_id, made[-1].revision_id if made else row.revision_id)
+    revision = text.revision
     mentioned = named_members(row.rule)
     names: dict[str, Mapping[str, str] | None] = dict(
         session.execute(
@@ -385,7 +378,7 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
     return RoundView(
         id=row.id,
         letter_id=row.letter_id,
-        campaign_id=letter.campaign_id,
+        campaign_id=text.campaign_id,
         number=row.number,
         revision_id=revision.id,
         revision_number=revision.number,
@@ -410,7 +403,7 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
         close_reason=row.close_reason,
         close_code=row.close_code,
         frozen_at=row.frozen_at,
-        superseded=letter.revisions[0].id != revision.id or letter.abandoned_at is not None,
+        superseded=text.superseded,
         countersigning=countersigning(session, row),
     )
 

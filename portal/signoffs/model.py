@@ -92,6 +92,7 @@ class Round(Base):
     """One vote on one revision. Its row is the one that decides: whoever counts locks it."""
 
     __tablename__ = "round"
+    is_shared = True
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))

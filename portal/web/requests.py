@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gettext
+import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -389,11 +390,13 @@ def request_id() -> str:
 # --- forms ----------------------------------------------------------------------------------------
 
 
+_CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
+"""Unicode's category Cc, without tabulator and line ends."""
+
+
 def _no_control_characters(value: Any) -> Any:
     """PostgreSQL cannot store NUL, and no name holds control characters: they stop at the door."""
-    if not isinstance(value, str):
-        return value
-    return "".join(c for c in value if c in "\t\n\r" or unicodedata.category(c) != "Cc")
+    return _CONTROL.sub("", value) if isinstance(value, str) else value
 
 
 def seat_field() -> Markup:

@@ -133,6 +133,7 @@ def test_a_seat_that_ended_meanwhile_binds_nobody(stage):
     assert stage.countersign(1 - chief).state == "complete"
 
 
+@pytest.mark.undisturbed
 def test_leaving_and_opening_hold_the_same_row(stage, monkeypatch):
     held = []
     real = campaigns.hold

@@ -4,6 +4,7 @@ import os
 import threading
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import timedelta
 from fractions import Fraction
@@ -11,6 +12,7 @@ from fractions import Fraction
 import pytest
 import sqlalchemy as sa
 
+from deploy.loopback import wait
 from portal import db
 from portal.audit.model import LogEntry
 from portal.kernel.act import Proof, new_id
@@ -18,6 +20,7 @@ from portal.kernel.errors import Conflict, Refused
 from portal.signoffs import acts, counting, rounds
 from portal.signoffs import service as signoffs
 from portal.signoffs.model import Round, Signoff
+from tests.conftest import ON_POSTGRES
 from tests.signoffs.stage import DEADLINE
 
 
@@ -110,6 +113,79 @@ def test_only_one_round_is_opened(stage):
     assert all(isinstance(one, Conflict | signoffs.RoundView) for one in results)
     with db.current().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Round)) == 1
+
+
+# --- side by side, on PostgreSQL --------------------------------------------------------------------
+
+
+class Paused:
+    """The first member is in the middle of its sign-off, and stays there."""
+
+    def __init__(self, stage, pool):
+        self.stage, self.pool = stage, pool
+        self.inside, self.go_on = threading.Event(), threading.Event()
+
+    def held_up(self, job):
+        """Begin *job*: what comes of it if it waits for a lock, None if it ends without."""
+        before, begun = self._waiting(), self.pool.submit(job)
+        wait("its end or its waiting", lambda: begun.done() or self._waiting() > before)
+        if not begun.done():
+            return begun
+        begun.result()
+        return None
+
+    def _waiting(self):
+        ask = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
+        return db.read(lambda session, _act: session.scalar(sa.text(ask)), self.stage.staff)
+
+
+@pytest.fixture
+def paused(stage, monkeypatch):
+    stage.open()
+    real = acts.place
+
+    def place(*args, **kw):
+        if not made.inside.is_set():
+            made.inside.set()
+            made.go_on.wait(60)
+        return real(*args, **kw)
+
+    monkeypatch.setattr(acts, "place", place)
+    with ThreadPoolExecutor(3) as pool:
+        made = Paused(stage, pool)
+        first = pool.submit(stage.sign, 0)
+        assert made.inside.wait(20)
+        yield made
+        made.go_on.set()
+        first.result()
+
+
+@ON_POSTGRES
+def test_members_sign_side_by_side_and_each_one_thing_at_a_time(stage, paused, monkeypatch):
+    monkeypatch.setattr(acts, "require_live_seat", lambda *_: None)  # as colleagues, whose seats are others
+    assert not paused.held_up(lambda: stage.sign(1))
+    colleague = paused.held_up(lambda: stage.sign(0, "abstain"))
+    paused.go_on.set()
+    assert colleague.result().signoff.sequence == 2
+
+
+@ON_POSTGRES
+def test_later_sign_offs_do_not_pass_whoever_waits_to_end_the_vote(stage, paused):
+    assert paused.held_up(
+        lambda: db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="No.")
+    )
+    late = paused.held_up(lambda: stage.sign(1))
+    paused.go_on.set()
+    with pytest.raises(Conflict, match="no answers any more"):
+        late.result()
+
+
+@ON_POSTGRES
+def test_a_node_of_the_version_before_waits_too(stage, paused):
+    def only_the_row(session, _act):
+        session.get(Round, stage.round.id, with_for_update=True)
+
+    assert paused.held_up(lambda: db.run(only_the_row, stage.staff))
 
 
 def test_officers_at_once(stage_of, database):
@@ -318,7 +394,7 @@ def test_the_last_second_needs_the_lock(database, stage_of, monkeypatch, locked)
     if database.is_sqlite:  # there it is the write transaction that keeps others out
         monkeypatch.setattr(database, "begin_write", "SELECT 1")
     else:
-        monkeypatch.setattr(db, "lock", lambda session, model, key: session.get(model, key))
+        monkeypatch.setattr(db, "share", db.row)
     race.happens()
     with pytest.raises(AssertionError):
         race.holds()
