@@ -18,7 +18,7 @@ from datetime import UTC, datetime, timedelta
 from email.headerregistry import Address
 from email.message import EmailMessage
 from email.utils import format_datetime
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import unquote, urlsplit
@@ -51,9 +51,11 @@ LEASE: Final = timedelta(minutes=2)
 ATTEMPTS: Final = 12
 """After about 2 hours of trying a message has failed."""
 BATCH: Final = 20
-"""Messages that one call of `deliver_due` hands over at most: the worker has other work too."""
+"""Messages that one call of `deliver_due` hands over in any case, unless they take `SECONDS`."""
+SLICE: Final = 0.4
+"""Seconds for which it goes on beyond those. It is called every second, and the worker has other work too."""
 SECONDS: Final = 5.0
-"""How long one call goes on taking messages."""
+"""After these it begins no message at all."""
 TEMPLATES: Final = ROOT / "templates" / "mail"
 
 
@@ -120,7 +122,7 @@ def written(
     return " ".join(first.removeprefix("Subject: ").split()), body.strip() + "\n"
 
 
-def _composed(due: _Due, at: datetime, mail: Mailer) -> EmailMessage:
+def _composed(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
     values = {**due.context, **(mail.decrypt(due.secret) if due.secret else {})}
     if due.template in mail.later:
         values |= mail.later[due.template](values)
@@ -185,6 +187,11 @@ class SmtpMailer:
         with self._connected() as server, _smtp_errors():
             server.send_message(message)
 
+    @cached_property
+    def _trust(self) -> ssl.SSLContext:
+        """Reading the system's certificates takes longer than sending a message."""
+        return ssl.create_default_context()
+
     @contextmanager
     def _connected(self) -> Iterator[smtplib.SMTP]:
         try:
@@ -199,9 +206,8 @@ class SmtpMailer:
         url = urlsplit(self.url)
         server: smtplib.SMTP
         if url.scheme == "smtps":
-            context = ssl.create_default_context()
             server = smtplib.SMTP_SSL(
-                url.hostname or "", url.port or 465, timeout=self.timeout, context=context
+                url.hostname or "", url.port or 465, timeout=self.timeout, context=self._trust
             )
         else:
             server = smtplib.SMTP(url.hostname or "", url.port or 587, timeout=self.timeout)
@@ -216,7 +222,7 @@ class SmtpMailer:
         url = urlsplit(self.url)
         server.ehlo_or_helo_if_needed()
         if url.scheme == "smtp" and server.has_extn("starttls"):
-            server.starttls(context=ssl.create_default_context())
+            server.starttls(context=self._trust)
         elif url.scheme == "smtp" and (url.username or url.hostname not in LOOPBACK):
             # Somebody in between could have taken the offer away to get the password, or a link that lets in.
             raise OSError("the mail server offers no STARTTLS; nothing is sent in the clear")
@@ -258,45 +264,16 @@ def mailer_for(settings: Settings, reader: Callable[[str], Reader] | None = None
 # --- sending --------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
-class _Due:
-    id: str
-    key: str
-    recipient: str
-    language: str
-    template: str
-    context: Mapping[str, Any]
-    secret: bytes | None
-    attempts: int
-    request_id: str | None
+@db.prepared
+def _leased(at: datetime, until: datetime) -> sa.Executable:
+    due = sa.select(Message.id).where(Message.state == MessageState.queued, Message.next_at <= at)
+    first = due.order_by(Message.next_at, Message.id).limit(1).with_for_update(skip_locked=True)
+    taken = sa.update(Message).where(Message.id == first.correlate(None).scalar_subquery())
+    return taken.values(attempts=Message.attempts + 1, next_at=until).returning(*Message.__table__.columns)
 
 
-def _lease(session: Session, act: Act, *, limit: int) -> tuple[_Due, ...]:
-    query = (
-        sa.select(Message)
-        .where(Message.state == MessageState.queued, Message.next_at <= act.at)
-        .order_by(Message.next_at, Message.id)
-        .limit(limit)
-        .with_for_update(skip_locked=True)
-    )
-    due = []
-    for row in session.scalars(query):
-        row.attempts += 1
-        row.next_at = act.at + LEASE
-        due.append(
-            _Due(
-                row.id,
-                row.key,
-                row.recipient,
-                row.language,
-                row.template,
-                row.context,
-                row.secret,
-                row.attempts,
-                row.request_id,
-            )
-        )
-    return tuple(due)
+def _lease(session: Session, act: Act) -> Message | None:
+    return db.first(_leased(session, act.at, act.at + LEASE))
 
 
 def is_waiting(session: Session, act: Act) -> bool:
@@ -307,15 +284,32 @@ def is_waiting(session: Session, act: Act) -> bool:
     return session.scalar(query) is not None
 
 
-def _settle(session: Session, act: Act, *, due: _Due, error: str | None, final: bool) -> None:
+@db.prepared
+def _sent(message_id: str, at: datetime) -> sa.Executable:
+    # Not "=": PostgreSQL knows the queue as empty, and would look for the message among all that wait.
+    is_queued = Message.state.is_not_distinct_from(MessageState.queued)
+    queued = sa.update(Message).where(Message.id == message_id, is_queued)
+    return queued.values(state=MessageState.sent, sent_at=at, secret=sa.null(), last_error=sa.null())
+
+
+def _settle(
+    session: Session, act: Act, *, due: Message, trouble: Exception | None, more: bool
+) -> Message | None:
+    """Write down what became of a message; with *more*, lease the next in the same wait for the disk."""
+    if trouble is None:
+        _sent(session, due.id, act.at)
+    else:
+        _not_sent(session, act, due, trouble)
+    return _lease(session, act) if more else None
+
+
+def _not_sent(session: Session, act: Act, due: Message, trouble: Exception) -> None:
     row = db.lock(session, Message, due.id)
-    if row.state is not MessageState.queued or (error is not None and row.attempts != due.attempts):
+    if row.state is not MessageState.queued or row.attempts != due.attempts:
         return  # another worker had it after our lease ended, and knows better
-    row.last_error = None if error is None else without_secrets(error)
-    if error is None:
-        row.state = move(MESSAGE_MOVES, row.state, MessageState.sent, say("The message"))
-        row.sent_at, row.secret = act.at, None
-    elif final or row.attempts >= ATTEMPTS:
+    final = isinstance(trouble, Rejected)
+    row.last_error = without_secrets(str(trouble) if final else f"{type(trouble).__name__}: {trouble}")
+    if final or row.attempts >= ATTEMPTS:
         row.state = move(MESSAGE_MOVES, row.state, MessageState.failed, say("The message"))
         row.secret = None
     else:
@@ -323,7 +317,7 @@ def _settle(session: Session, act: Act, *, due: _Due, error: str | None, final: 
 
 
 def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) -> int:
-    """Send some of what is due, at most `BATCH`; how many messages were handed over, 0 where none is due.
+    """Send some of what is due (`BATCH`, `SLICE`); how many messages were handed over.
 
     Runs its own transactions. Begins no message after `SECONDS`, and none after one that showed that the
     mail server cannot be reached: the next would wait for the same time-out, and so would the worker's
@@ -334,41 +328,26 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
     def now() -> datetime:
         return max(clock(), at).astimezone(UTC) if clock else at
 
-    # One at a time where each may take a while: a lease must not run out while it waits its turn.
-    step = 1 if _is_slow() else BATCH
+    # One at a time: a lease must not run out while its message waits its turn.
     begun, tried, sent = time.monotonic(), 0, 0
-    while tried < BATCH and time.monotonic() - begun < SECONDS and db.read(is_waiting, system_act(now())):
-        for due in db.run(_lease, system_act(now()), limit=min(step, BATCH - tried)):
-            tried += 1
-            trouble = _send(due, now)
-            sent += trouble is None
-            if isinstance(trouble, OSError) and step == 1:
-                return sent
+    due = db.run(_lease, system_act(now())) if db.read(is_waiting, system_act(now())) else None
+    while due is not None:
+        trouble = _send(due, now())
+        tried, sent = tried + 1, sent + (trouble is None)
+        in_time = time.monotonic() - begun < (SECONDS if tried < BATCH else SLICE)
+        more = in_time and not isinstance(trouble, OSError)
+        due = db.run(_settle, system_act(now()), due=due, trouble=trouble, more=more)
     return sent
 
 
-def _is_slow() -> bool:
-    return not isinstance(mailer.current().backend, InboxMailer)
-
-
-def _send(due: _Due, now: Callable[[], datetime]) -> Exception | None:
-    """Hand one message over and write down what became of it; the trouble, if there was any."""
+def _send(due: Message, at: datetime) -> Exception | None:
+    """Hand one message over; the trouble, if there was any."""
     mail = mailer.current()
-    error: str | None = None
     trouble: Exception | None = None
     try:
-        mail.backend.send(due.id, _composed(due, now(), mail))
-    except Rejected as refusal:
-        error, trouble = str(refusal), refusal
+        mail.backend.send(due.id, _composed(due, at, mail))
     except Exception as found:  # noqa: BLE001 - one message that cannot be sent does not hold up the others
-        error, trouble = f"{type(found).__name__}: {found}", found
-    db.run(
-        _settle,
-        system_act(now()),
-        due=due,
-        error=error,
-        final=isinstance(trouble, Rejected),
-    )
+        trouble = found
     outcome = "sent" if trouble is None else "refused" if isinstance(trouble, Rejected) else "not yet"
     facts = {"event": "mail", "message": due.id, "template": due.template, "attempt": due.attempts,
              "outcome": outcome, "request": due.request_id}  # fmt: skip

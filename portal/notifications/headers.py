@@ -19,6 +19,13 @@ class _Headers(HeaderRegistry):
         return self._parsed(name, value) if isinstance(value, str) else super().__call__(name, value)
 
 
+@lru_cache(maxsize=256)
+def _encoded(subject: str, linesep: str) -> str:
+    """Many get the same subject, and it is measured letter by letter."""
+    charset = "us-ascii" if subject.isascii() else "utf-8"
+    return Header(subject, charset, maxlinelen=76, header_name="Subject").encode(linesep=linesep)
+
+
 class _WholeSubjects(EmailPolicy):
     """`EmailPolicy`, with a subject that comes back letter by letter.
 
@@ -31,9 +38,7 @@ class _WholeSubjects(EmailPolicy):
         """The header *name* as it is sent, in lines of at most 76 characters where that can be."""
         if name.lower() != "subject":
             return str(super().fold(name, value))
-        charset = "us-ascii" if str(value).isascii() else "utf-8"
-        text = Header(str(value), charset, maxlinelen=76, header_name=name).encode(linesep=self.linesep)
-        return f"{name}: {text}{self.linesep}"
+        return f"{name}: {_encoded(str(value), self.linesep)}{self.linesep}"
 
     def fold_binary(self, name: str, value: Any) -> bytes:
         """`fold`, as bytes."""

@@ -57,6 +57,6 @@ class Message(Base):
     )
 
     __table_args__ = (
-        sa.Index("ix_message_state_next_at", "state", "next_at"),
+        sa.Index("ix_message_in_turn", "state", "next_at", "id"),
         sa.CheckConstraint("state = 'queued' OR secret IS NULL", name="secret_wiped"),
     )

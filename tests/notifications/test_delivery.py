@@ -158,7 +158,7 @@ def test_one_broken_message_does_not_hold_up_the_others(database, inbox):
 
 def test_a_worker_that_died_while_sending_leaves_it_to_another(database, inbox):
     add()
-    db.run(delivery._lease, system_act(AT), limit=20)  # took it, and was killed
+    db.run(delivery._lease, system_act(AT))  # took it, and was killed
     assert deliver_due(AT + timedelta(seconds=30)) == 0
     assert deliver_due(AT + delivery.LEASE + timedelta(seconds=1)) == 1
 

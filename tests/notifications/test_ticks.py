@@ -1,6 +1,7 @@
 """A tick of delivery is bounded: mail never holds up the worker's other work for long."""
 
 from datetime import timedelta
+from types import SimpleNamespace
 
 import pytest
 
@@ -35,29 +36,18 @@ def test_one_message_that_is_not_taken_now_does_not_end_the_tick(database, inbox
     assert [row.state for row in rows()] == [MessageState.queued, MessageState.sent, MessageState.sent]
 
 
-@pytest.mark.parametrize("slow", [True, False])
-def test_a_tick_takes_so_many_and_no_more(sqlite_database, inbox, slow):
-    if slow:
-        use(Backend())
-    some(delivery.BATCH + 3)
-    assert deliver_due(AT) == delivery.BATCH
-    assert db.read(is_waiting, system_act(AT))
-    assert deliver_due(AT) == 3
-    assert deliver_due(AT) == 0
-
-
-def test_a_slow_server_ends_the_tick(sqlite_database, inbox, monkeypatch):
-    monkeypatch.setattr(delivery, "SECONDS", 0.0)
+@pytest.mark.parametrize(
+    ("seconds_each", "handed_over"), [(3, 2), (0.1, delivery.BATCH), (0.015, 27), (0, 30)]
+)
+def test_a_tick_ends_by_how_long_messages_take(
+    sqlite_database, inbox, monkeypatch, seconds_each, handed_over
+):
     backend = use(Backend())
-    some(2)
-    deliver_due(AT)
-    assert backend.sent == []
-    monkeypatch.setattr(delivery, "SECONDS", 5.0)
-    passed = iter(range(0, 100, 3))
-    monkeypatch.setattr(delivery.time, "monotonic", lambda: next(passed))
-    some(9)
-    deliver_due(AT)
-    assert len(backend.sent) == 1  # begun at 0, looked at 3; at 6 it is over
+    monkeypatch.setattr(delivery, "time", SimpleNamespace(monotonic=lambda: seconds_each * len(backend.sent)))
+    some(30)
+    assert deliver_due(AT) == handed_over
+    assert sum(row.attempts for row in rows()) == handed_over  # none is leased and left lying
+    assert db.read(is_waiting, system_act(AT)) == (handed_over < 30)
 
 
 def test_times_are_those_of_the_clock(database, inbox):
