@@ -134,6 +134,10 @@ ASVS ?= ../shared/data/asvs/asvs-5.0.0-en.csv
 asvs: $(VENV)/.dev ## what of OWASP ASVS 5.0, levels 1 and 2, is shown, documented, not applicable or untested [ASVS=…csv]
 	@$(BIN)/python -m tests.asvs "$(ASVS)"
 
+.PHONY: faults
+faults: $(VENV)/.dev $(CATALOGUES) ## every statement of every use case fails once, on both databases: half an hour
+	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -p no:randomly -p tests.faults.every_use_case --cache-clear -m 'not browser and not slow' $(ARGS)
+
 .PHONY: soak
 soak: $(VENV)/.dev $(CATALOGUES) ## every test, the long campaigns in full: many hours [ARGS="tests/letters"]
 	@RENSHO_SOAK=yes $(BIN)/python -m pytest --timeout=3600 $(ARGS)

@@ -23,3 +23,10 @@ def create() -> Flask:
             return render_template(page, members=connection.execute(query).all())
 
     return app
+
+
+def hello() -> Flask:
+    """Less still: one word."""
+    app = Flask("hello")
+    app.add_url_rule("/", "hello", lambda: "hello")
+    return app

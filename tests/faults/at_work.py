@@ -62,6 +62,8 @@ class People:
     app: Flask
     coalition: Coalition
     work: Work = field(default_factory=Work)
+    visits: bool = False
+    """Whether each sign-off is a whole visit: a new connection and session, the page, a code of the app, the receipt."""
     _over: threading.Event = field(default_factory=threading.Event)
 
     def browser(self, who: int | None = None) -> Browser:
@@ -116,6 +118,9 @@ class People:
                     who = None
                 else:
                     self.work.signed[key], code = given, None  # which is good for five minutes
+            if self.visits:
+                assert browser.get(f"/signoffs/{given}").status == 200
+                who = None
             self.work.seconds.append(time.monotonic() - begun)
             self._over.wait(pause)
 

@@ -4,30 +4,32 @@ from __future__ import annotations
 
 import sqlite3
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NoReturn
 
 import psycopg
+import pytest
 import sqlalchemy as sa
-from sqlalchemy import event
+from sqlalchemy.engine.default import DefaultDialect
 from sqlalchemy.exc import DBAPIError
 
 from portal import db
 from portal.kernel.errors import Unreachable
 
+BROKEN = (DBAPIError, Unreachable, sqlite3.Error, psycopg.Error)
+"""How a failure reaches whoever runs a use case; the last two from a COPY."""
 _ASKED = ("do_execute", "do_executemany", "do_execute_no_params")
 
 
 @dataclass
 class Failing:
-    """Fails the *nth* thing that *database* is asked from now on; with *lasting*, all that come after it too.
+    """Fails the *nth* thing that the database is asked from now on; with *lasting*, all that come after it too.
 
     ``failed`` is what that was; ``commits`` how many transactions were kept.
     """
 
-    database: db.Database
     nth: int = 0
     lasting: bool = False
     asked: int = 0
@@ -46,45 +48,56 @@ class Failing:
         self.asked += 1
         if self.nth and (self.asked == self.nth or (self.lasting and self.asked > self.nth)):
             self.failed.append(" ".join(what.split())[:120])
-            if self.database.is_sqlite:
-                raise sqlite3.OperationalError("disk I/O error")
-            connection.close()  # whatever is asked next of it meets a connection that is lost
-            raise psycopg.OperationalError("server closed the connection unexpectedly")
+            fail(connection)
+
+    def committed(self) -> None:
+        self.commits += 1
+
+
+def fail(connection: Any) -> NoReturn:
+    """Have this connection of a driver break."""
+    if isinstance(connection, sqlite3.Connection):
+        raise sqlite3.OperationalError("disk I/O error")
+    connection.close()  # whatever is asked next of it meets a connection that is lost
+    raise psycopg.OperationalError("server closed the connection unexpectedly")
 
 
 @contextmanager
-def failing(database: db.Database) -> Iterator[Failing]:
-    """*database* as one that may fail; nothing does before `Failing.begin`."""
-    made = Failing(database)
-    dialects = {id(engine.dialect): engine.dialect for engine in (database.write, database.read)}.values()
-
-    def ask(cursor: Any, statement: str, *_: Any) -> None:
-        made.meet(statement, cursor.connection)
-
-    def commit(connection: Any) -> None:
-        made.meet("COMMIT", connection.driver_connection)
-        connection.commit()
-        made.commits += not getattr(connection.driver_connection, "read_only", False)
-
-    for dialect in dialects:
-        for name in _ASKED:
-            event.listen(dialect, name, ask)
-        dialect.do_commit = commit  # type: ignore[method-assign]  # there is no event that can fail as a driver does
+def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> Iterator[None]:
+    """Stand between the portal and its drivers: *meet* gets each statement first, and the connection."""
     copy = db.bulk_copy
 
+    def asking(ask: Callable[..., None]) -> Callable[..., None]:
+        def met(dialect: Any, cursor: Any, statement: str, *more: Any, **kw: Any) -> None:
+            meet(statement, cursor.connection)
+            ask(dialect, cursor, statement, *more, **kw)
+
+        return met
+
+    def commit(_dialect: Any, connection: Any) -> None:
+        meet("COMMIT", connection.driver_connection)
+        connection.commit()
+        if not getattr(connection.driver_connection, "read_only", False):
+            committed()
+
     def bulk_copy(session: Any, table: sa.FromClause, columns: Any) -> None:
-        made.meet(f"COPY {table}", session.connection().connection.driver_connection)
+        meet(f"COPY {table}", session.connection().connection.driver_connection)
         copy(session, table, columns)
 
-    db.bulk_copy = bulk_copy
-    try:
+    with pytest.MonkeyPatch.context() as patch:
+        for name in _ASKED:
+            patch.setattr(DefaultDialect, name, asking(getattr(DefaultDialect, name)))
+        patch.setattr(DefaultDialect, "do_commit", commit)
+        patch.setattr(db, "bulk_copy", bulk_copy)
+        yield
+
+
+@contextmanager
+def failing() -> Iterator[Failing]:
+    """Within, the database may fail; nothing does before `Failing.begin`."""
+    made = Failing()
+    with between(made.meet, made.committed):
         yield made
-    finally:
-        db.bulk_copy = copy
-        for dialect in dialects:
-            del dialect.do_commit
-            for name in _ASKED:
-                event.remove(dialect, name, ask)
 
 
 def fail_each(fault, act):
@@ -93,7 +106,7 @@ def fail_each(fault, act):
         fault.begin(nth)
         try:
             answer = act()
-        except (DBAPIError, Unreachable, sqlite3.Error, psycopg.Error):  # the last two by a COPY
+        except BROKEN:
             if not fault.failed:
                 raise
             assert fault.commits == 0, f"half done: {fault.failed}"

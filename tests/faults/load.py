@@ -1,13 +1,16 @@
 """How much two web nodes, a worker and PostgreSQL on this one machine carry: ``python -m tests.faults.load``.
 
-First sign-offs by as many people at once as are asked for, with all that belongs to them (evidence, log, receipt by mail).
+First sign-offs by as many people at once as are asked for, with evidence, log entry and the receipt in the outbox: the form
+alone, sent within the five minutes for which a proof stands; then whole visits. How long the worker needs for the mail is told.
 Then the page on which strangers check letters, while others flood the sign-in and hold connections open.
 """
 
 import argparse
+import shutil
 import signal
 import socket
 import ssl
+import subprocess
 import sys
 import tempfile
 import threading
@@ -16,10 +19,15 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from pathlib import Path
 
 from deploy.loopback import Topology, wait
-from tests.faults.at_work import Count, People, Work, count, finish
+from portal import db
+from portal.config import ROOT
+from portal.kernel.act import system_act
+from portal.notifications import outbox
+from tests.faults.at_work import Count, People, Work, count
 from tests.faults.clients import Browser, hidden_fields
 from tests.faults.coalition import assemble, at_a_node
 
@@ -55,17 +63,59 @@ def portal(clients: int) -> Iterator[People]:
         yield People(topology, app, assemble(app.extensions["rensho-house"], companies=clients))
 
 
-def sign_offs(people: People, seconds: float) -> tuple[Measured, Work, Count]:
-    """Everybody signs, and signs again, for so many *seconds*."""
-    with people.working() as work:
-        wait("everybody’s first", lambda: len(work.signed) >= len(people.coalition.signatories))
-        time.sleep(WARM)
+@dataclass(frozen=True)
+class Carried:
+    """*forms* alone and whole *visits*; how many receipts were *waiting* after the last, and for how many seconds."""
+
+    forms: Measured
+    visits: Measured
+    waiting: int
+    seconds: float
+
+    def __str__(self) -> str:
+        return (
+            f"sign-offs: {self.forms}\nwhole visits (page, code, sign-off, receipt): {self.visits}\n"
+            f"{self.waiting} receipts waited at the end; the worker had sent them {self.seconds:.0f} s later"
+        )
+
+
+def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
+    """Everybody signs, and signs again, for so many *seconds*; and makes whole visits for a third of them."""
+
+    def measured(seconds: float) -> Measured:
+        time.sleep(min(WARM, seconds))
         work.seconds.clear()
         begun = time.monotonic()
         time.sleep(seconds)
-        measured = Measured(time.monotonic() - begun, list(work.seconds))
-    finish(people.app)
-    return measured, work, count(people.app, people.coalition, work)
+        return Measured(time.monotonic() - begun, list(work.seconds))
+
+    def waiting() -> int:
+        return db.read(outbox.backlog, system_act(datetime.now(UTC))).waiting
+
+    with people.working() as work:
+        wait("everybody’s first", lambda: len(work.signed) >= len(people.coalition.signatories))
+        forms = measured(seconds)
+        people.visits = True
+        visits = measured(seconds / 3)
+    carried = Carried(forms, visits, waiting(), wait("the mail", lambda: not waiting(), 60 + 10 * seconds))
+    return carried, work, count(people.app, people.coalition, work)
+
+
+def yardstick() -> str:
+    """How often a second two processes of gunicorn say "hello" here: shared machines change by the minute."""
+    if shutil.which("wrk") is None:
+        return "not measured (apt install wrk)"
+    with socket.create_server(("127.0.0.1", 0)) as door:
+        words = f"-m gunicorn -w 2 -b fd://{door.fileno()} --no-control-socket --log-level warning"
+        command = [sys.executable, *words.split(), "tests.bench.floor:hello()"]
+        url = f"http://127.0.0.1:{door.getsockname()[1]}/"
+        with subprocess.Popen(command, cwd=ROOT, pass_fds=[door.fileno()]) as server:
+            try:
+                for seconds in (2, 3):  # the first are for its start
+                    said = subprocess.check_output(["wrk", "-t1", "-c8", f"-d{seconds}", url], text=True)
+            finally:
+                server.terminate()
+    return f"{float(said.partition('Requests/sec:')[2].split()[0]):.0f}/s"
 
 
 # --- who checks a letter while others are a nuisance ----------------------------------------------
@@ -136,8 +186,9 @@ def main() -> int:
     given = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
     with portal(given.clients) as people:
-        measured, work, found = sign_offs(people, given.seconds)
-        print(f"sign-offs by {given.clients} at once: {measured}\n{work}\n{found}", flush=True)
+        print(f"this machine now, Flask’s “hello”: {yardstick()} (the reference machine: 6614/s)", flush=True)
+        carried, work, found = sign_offs(people, given.seconds)
+        print(f"{given.clients} people at once\n{carried}\n{work}\n{found}", flush=True)
         alone, _ = verify_page(people, given.seconds / 3, slow=0, flood=0)
         print(f"/verify: {alone}", flush=True)
         troubled, answers = verify_page(people, given.seconds, slow=200, flood=8)

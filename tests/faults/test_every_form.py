@@ -43,7 +43,7 @@ def made(request, one):
 
 def test_every_form_is_done_whole_or_not_at_all(made):
     snapshot, found = routes.Snapshot.of(made.database), routes.Found()
-    with failing(made.database) as fault:
+    with failing() as fault:
         for rule, method in walk.routes(made):
             if method != "POST":
                 continue

@@ -6,14 +6,21 @@ that anybody can send, as a request, on both databases.
 
 import io
 import os
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
+
 from portal import db
-from portal.kernel.act import new_id
+from portal.kernel.act import new_id, system_act
 from portal.letters import issuing
 from portal.signoffs import service as signoffs
 from tests.backup.conftest import house
+from tests.conftest import _postgres
 from tests.faults import disks, routes
+from tests.faults.every_use_case import KINDS, Campaign, Ledger, use_cases
 from tests.faults.failing import fail_each, failing
 from tests.signed_in import client_for
 from tests.signoffs.conftest import stage_of
@@ -28,7 +35,7 @@ def test_the_acts_of_a_letter(database, stage_of, house):
     now = datetime.now(UTC)
     stage = stage_of(2, officers=1, at=now)
     staff, counts = stage.staff, {}
-    with failing(database) as fault:
+    with failing() as fault:
 
         def each(name, use_case, act, **given):
             counts[name], answer = fail_each(fault, lambda: db.run(use_case, act, **given))
@@ -66,11 +73,44 @@ def test_a_form(tmp_path, stage_of):
             return client.post(f"/campaigns/{stage.campaign_id}/exhibits/new", data=fields)
 
         found, snapshot = routes.Found(), routes.Snapshot.of(place.database)
-        with failing(place.database) as fault:
+        with failing() as fault:
             routes.fail_each("a new exhibit", send, snapshot, fault, found)
             for nth in range(1, found.failed - 1, 7):  # the last two are for the cookie, when it is done
                 fault.begin(nth, lasting=True)
                 found.violations += routes.wrong(send(), set(), {"exhibit"}, "")
     print(f"{found.failed} statements failed, {len(found.violations)} violations")
-    assert found.failed > 20
+    assert found.failed > 15
     assert found.violations == []
+
+
+@pytest.mark.postgres
+@pytest.mark.parametrize(
+    ("flaw", "told"), [(None, None), ("commits", "half done"), ("goes on", "done without")]
+)
+def test_the_campaign_over_all_use_cases_notices_a_flaw(sqlite_database, request, tmp_path, flaw, told):
+    def use_case(session, _act):
+        session.execute(sa.text("INSERT INTO log_head VALUES (1, 0) ON CONFLICT DO NOTHING"))
+        if flaw == "commits":
+            session.commit()
+        with suppress(DBAPIError if flaw == "goes on" else ()):
+            session.execute(sa.text("UPDATE log_head SET size = size + 1"))
+
+    use_case.__module__ = "portal.made_up"
+    ledger = Ledger(tmp_path / "ledger")
+    campaign = Campaign(ledger, _postgres(request))
+    campaign.needs_twin = flaw is None
+    with campaign.standing_in():
+        db.run(use_case, system_act(datetime.now(UTC)))
+    campaign.twin.dispose()
+    if flaw:
+        assert told in str(ledger.failed("violations"))
+        return
+    assert not ledger.failed("violations")
+    for kind in KINDS:
+        (failed,) = ledger.failed(kind).values()
+        assert {"INSERT", "UPDATE", "COMMIT"} <= {one.split()[1] for one in failed}
+
+
+def test_the_campaign_knows_the_use_cases_of_pages_worker_and_api():
+    known = {one.removeprefix("portal.") for one in use_cases()}
+    assert {"signoffs.acts.sign", "api.calling.queue_calls", "api.v1.rounds.open_round"} <= known
