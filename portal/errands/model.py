@@ -12,6 +12,8 @@ from sqlalchemy.orm import Mapped, mapped_column
 
 from portal.db import PASSING, Base, Digest, Id, Instant, Json, choice
 
+LONGEST_KEY: Final = 200
+
 
 class ErrandState(StrEnum):
     """How far an errand is."""
@@ -42,7 +44,7 @@ class Errand(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     kind: Mapped[str] = mapped_column(sa.String(64), comment="who does it, room.verb")
-    key: Mapped[str] = mapped_column(sa.String(200), comment="the same work has the same key")
+    key: Mapped[str] = mapped_column(sa.String(LONGEST_KEY), comment="the same work has the same key")
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who asked")
     member_id: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("member.id"), comment="for whom; null: for the association"

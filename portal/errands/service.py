@@ -11,10 +11,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.errands.doing import Doing, Ending, Files, Progress, Stopped, Work, doer, is_past, sweep, teller
 from portal.errands.ending import TELL, finish
-from portal.errands.model import ERRAND_MOVES, Errand, ErrandState
+from portal.errands.model import ERRAND_MOVES, LONGEST_KEY, Errand, ErrandState
 from portal.errands.values import KEPT, ErrandView, File, Onward, Step, Unit, view_of
 from portal.jobs import queue
 from portal.kernel.act import Act, Permission, new_id, require
+from portal.kernel.digest import digest_of
 from portal.kernel.errors import Conflict, NotFound
 from portal.kernel.sentence import Sentence, say
 from portal.kernel.states import move
@@ -53,6 +54,7 @@ def ask(
     What may be asked for is the caller's to decide. The same *key*, asked by the same person while it is
     not ended, is the same errand. *given* is the digest of a passing file that is read.
     """
+    key = key if len(key) <= LONGEST_KEY else digest_of(key)
     existing = _open(session, act, key)
     if existing is not None:
         return existing
