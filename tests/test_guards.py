@@ -2,6 +2,7 @@
 
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 
@@ -10,11 +11,13 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
+from deploy.loopback import wait
 from portal import db
 from portal.app import load_models
 from portal.cli_auditor import EVIDENCE, IN_PART, role_sql
 from portal.kernel.act import system_act
 from portal.kernel.errors import Busy, Unreachable
+from tests.conftest import ON_POSTGRES
 from tests.running import free_port
 from tests.whole.rows import insert
 
@@ -283,3 +286,21 @@ def test_nothing_secret_is_shown_to_the_auditor():
     shown |= {f"{one}.{column}" for one, columns in IN_PART.items() for column in columns}
     words = ("password", "secret", "token", "email", "address", "user_agent")
     assert not {one for one in shown if any(word in one for word in words)} - {"campaign.addressee"}
+
+
+@ON_POSTGRES
+def test_a_migration_that_waits_for_a_backup_lets_others_pass(database, monkeypatch):
+    monkeypatch.setattr(db.migrating, "_PAUSE", 0.1)
+
+    def upgrade(config, _revision):
+        config.attributes["connection"].exec_driver_sql("ALTER TABLE revision ADD COLUMN more TEXT")
+
+    monkeypatch.setattr("alembic.command.upgrade", upgrade)
+    with ThreadPoolExecutor(1) as pool, database.read.connect() as backup:
+        backup.exec_driver_sql("SELECT * FROM revision")
+        migration = pool.submit(db.migrate, database)
+        wait("its waiting", lambda: backup.scalar(sa.text("SELECT count(*) FROM pg_locks WHERE NOT granted")))
+        with db.transaction() as session:  # `Busy`, had it to wait as long as the migration
+            session.execute(sa.text("SELECT * FROM revision"))
+    migration.result()
+    assert "more" in {one["name"] for one in sa.inspect(database.read).get_columns("revision")}

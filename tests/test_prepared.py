@@ -90,7 +90,16 @@ def test_a_connection_that_ended_while_idle_is_replaced_unseen(database, postgre
 
 @ON_POSTGRES
 @pytest.mark.parametrize("way", [read, run])
-def test_a_connection_that_ends_in_a_statement_is_told_of_and_replaced(database, way):
+def test_a_connection_that_ends_in_a_statement_is_told_of_and_all_are_replaced(database, way):
+    with database.write.connect() as one, database.write.connect() as other:
+        before = {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
     with pytest.raises(Unreachable):
         way(db.prepared(lambda: sa.select(sa.func.pg_terminate_backend(sa.func.pg_backend_pid()))))
-    assert way(db.row, LogHead, 1) is None
+    with database.write.connect() as one, database.write.connect() as other:
+        assert not before & {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
+
+
+@ON_POSTGRES
+def test_a_reader_is_not_left_to_think_that_it_holds_a_row(database):
+    with pytest.raises(DBAPIError, match="read-only"):
+        read(db.hold, LogHead, 1)

@@ -36,7 +36,7 @@ class Compiled:
         if written.prefetch:
             raise ValueError(f"{written.prefetch[0]} needs a value: no default is filled in here")
         self._sql: str = written.string
-        self.is_select: bool = statement.is_select
+        self.only_reads: bool = statement.is_select and " FOR " not in self._sql  # UPDATE, SHARE
         self._going = [
             (name, written.binds[name].type.dialect_impl(dialect).bind_processor(dialect))
             for name in (written.positiontup if dialect.positional else written.bind_names.values())
@@ -49,7 +49,7 @@ class Compiled:
         try:
             return self._rows(connection, connection.connection, given)
         except connection.dialect.loaded_dbapi.Error as error:
-            if connection.dialect.is_disconnect(error, connection.connection, None):
+            if _gave_up(connection.engine, connection.connection, error):
                 connection.invalidate(error)
             raise self._as_sqlalchemys(error, connection.dialect) from error
 
@@ -63,7 +63,8 @@ class Compiled:
                     found = self._rows(engine, pooled, given)
                     driver.autocommit = False
                 except BaseException as error:
-                    pooled.invalidate(error)  # nobody else must get one that commits each statement
+                    if not _gave_up(engine, pooled, error):
+                        pooled.invalidate(error)  # nobody else must get one that commits each statement
                     raise
         except engine.dialect.loaded_dbapi.Error as error:
             raise self._as_sqlalchemys(error, engine.dialect) from error
@@ -105,3 +106,10 @@ class Compiled:
             return row._make(values)
 
         return make
+
+
+def _gave_up(engine: sa.Engine, pooled: PoolProxiedConnection, error: Any) -> bool:
+    """Whether the server is gone. Then all connections to it are given up: each would wait for it as long."""
+    if is_gone := engine.dialect.is_disconnect(error, pooled, None):
+        engine.pool._invalidate(pooled, error)  # noqa: SLF001 - what `Connection.execute` does; it has no public name
+    return is_gone

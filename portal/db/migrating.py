@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import logging
+import time
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 import sqlalchemy as sa
+from sqlalchemy.exc import OperationalError
 
 from portal.db.engines import Database
 
@@ -16,8 +19,8 @@ if TYPE_CHECKING:
 
 _SCRIPTS: Final = Path(__file__).resolve().parents[2] / "migrations"
 _MIGRATION_LOCK = 7_205_759_403  # any number, the same for all nodes
-
-
+_IN_USE: Final = {"55P03", "40P01"}  # lock not available, deadlock
+_PAUSE: Final = 10.0
 _AS_LONG_AS_IT_TAKES = (
     "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; "
     "SET LOCAL idle_in_transaction_session_timeout = 0"
@@ -76,7 +79,22 @@ def revision_of(database: Database) -> str | None:
 
 
 def migrate(database: Database, revision: str = "head", *, down: bool = False) -> None:
-    """Bring *database* up (or *down*) to a numbered migration, in one transaction."""
+    """Bring *database* up (or *down*) to a numbered migration, in one transaction.
+
+    On PostgreSQL everybody queues behind a migration that waits for a table. So where one is in use for long,
+    as by a backup, the migration steps back, and begins anew until it is free.
+    """
+    while True:
+        try:
+            return _migrate(database, revision, down=down)
+        except OperationalError as error:
+            if getattr(error.orig, "sqlstate", None) not in _IN_USE:
+                raise
+        logging.getLogger(__name__).warning("a table is in use, perhaps by a backup; the migration waits")
+        time.sleep(_PAUSE)
+
+
+def _migrate(database: Database, revision: str, *, down: bool) -> None:
     from alembic import command
 
     config = _migrations()
@@ -90,6 +108,8 @@ def migrate(database: Database, revision: str = "head", *, down: bool = False) -
                 if not database.is_sqlite:  # nodes that start at once take turns
                     take_your_time(connection)
                     connection.execute(sa.select(sa.func.pg_advisory_xact_lock(_MIGRATION_LOCK)))
+                    # Longer than the second after which autovacuum gives way.
+                    connection.exec_driver_sql("SET LOCAL lock_timeout = '2s'")
                 config.attributes["connection"] = connection
                 (command.downgrade if down else command.upgrade)(config, revision)
                 if database.is_sqlite and connection.exec_driver_sql("PRAGMA foreign_key_check").first():

@@ -43,7 +43,7 @@ def rows_of(
         statement = _compiled[key] = Compiled(build(*shape), bind.dialect)
     # At READ COMMITTED each statement sees its own moment anyway, and who only reads holds no lock.
     is_alone = isinstance(session, Reading) and not session.in_transaction() and not is_sqlite(session)
-    if is_alone and statement.is_select and isinstance(bind, sa.Engine):
+    if is_alone and statement.only_reads and isinstance(bind, sa.Engine):
         return statement.rows_alone(bind, given)
     return statement.rows(_flushed(session), given)
 

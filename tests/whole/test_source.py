@@ -16,8 +16,11 @@ UNSAFE_MODULES = {"pickle", "marshal", "shelve", "dill", "yaml", "random"}
 NO_SECRET = {("portal/jobs/queue.py", "random")}
 """Spreads the times at which failed work is tried again."""
 SQL = {"text", "exec_driver_sql", "execute", "scalar", "scalars"}
-WRITES_SQL = {"portal/db/statements.py", "portal/backup/tables.py"}
-"""Make statements of the names of tables and columns: for triggers and a lock; to read and fill any table."""
+WRITES_SQL = {
+    *(f"portal/db/{name}.py" for name in ("statements", "engines", "migrating")),
+    "portal/backup/tables.py",
+}
+"""Make statements of the names of tables and columns: for settings of SQLite; to read and fill any table."""
 
 
 def calls() -> Iterator[tuple[str, ast.Call, str]]:
