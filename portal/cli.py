@@ -27,6 +27,7 @@ from flask.cli import AppGroup
 from portal import db
 from portal.audit.keys import LogKey
 from portal.config import ROOT, Settings
+from portal.jobs import queue
 from portal.kernel.act import Act, system_act
 from portal.kernel.errors import Invalid, NotFound, Refused
 from portal.kernel.sentence import SOURCE, Sentence, fitting, say, say_n
@@ -110,9 +111,12 @@ def init_(admin: str | None, name: str) -> None:
 
 @group.command("worker")
 @click.option("--once", is_flag=True, help="do what is due now, then stop")
-def worker(once: bool) -> None:
+@click.option("--again", is_flag=True, help="first have the jobs that were given up begun anew")
+def worker(once: bool, again: bool) -> None:
     """Deliver messages, seal letters, close rounds, sign checkpoints; until stopped."""
     _require_database()
+    if again:
+        db.run(queue.try_again, system_act(datetime.now(UTC)))
     if once:
         current_app.extensions["rensho-worker"]().drain()
         return

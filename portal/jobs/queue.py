@@ -17,7 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.jobs.model import JOB_MOVES, Job, JobState
-from portal.kernel.act import Act, new_id
+from portal.kernel.act import Act, Permission, new_id, require
 from portal.kernel.cause import cause
 from portal.kernel.sentence import say
 from portal.kernel.states import move
@@ -213,8 +213,22 @@ def backlog(session: Session, act: Act) -> Backlog:
     return Backlog(waiting, act.at - first if first else timedelta(0), dead)
 
 
+def given_up(session: Session, act: Act) -> Mapping[str, int]:
+    """How many jobs are not tried any more, by kind. Not why: an error may quote anybody's data."""
+    require(act, Permission.messages_read)
+    query = sa.select(Job.kind, sa.func.count()).where(Job.state == JobState.dead).group_by(Job.kind)
+    return dict(session.execute(query.order_by(Job.kind)).tuples().all())
+
+
+def try_again(session: Session, act: Act) -> int:
+    """Have all jobs that were given up begun anew, each with all its `ATTEMPTS`; how many."""
+    require(act, Permission.messages_repeat)
+    dead = sa.update(Job).where(Job.state == JobState.dead).returning(Job.id)
+    return len(session.scalars(dead.values(state=JobState.ready, attempts=0, run_at=act.at)).all())
+
+
 def in_trouble(session: Session, _act: Act) -> tuple[str, ...]:
-    """The jobs that were given up or go on failing, as ``key: reason`` (for `doctor` and staff)."""
+    """The jobs that were given up or go on failing, as ``key: reason`` (for `doctor`)."""
     lasting = sa.and_(Job.state != JobState.done, Job.attempts >= ATTEMPTS, Job.last_error.is_not(None))
     rows = session.execute(
         sa.select(Job.key, Job.last_error).where(sa.or_(Job.state == JobState.dead, lasting)).order_by(Job.id)

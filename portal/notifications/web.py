@@ -18,6 +18,7 @@ from markupsafe import Markup, escape
 
 from portal import db
 from portal.config import Settings
+from portal.jobs import queue
 from portal.kernel.act import Permission
 from portal.kernel.errors import NotFound
 from portal.kernel.sentence import Sentence, say
@@ -82,6 +83,15 @@ KIND_WORDS: dict[str, Sentence] = {
     "identity/seat": say("Seat given, changed or ended"),
     "identity/factor": say("Change of how somebody signs in"),
 }
+JOB_WORDS: dict[str, Sentence] = {
+    "api.webhook": say("Calling a webhook"),
+    "errands.do": say("Reading or making a large file"),
+    "errands.tell": say("Telling somebody that their file is ready"),
+    "identity.reset": say("Sending a link for another password"),
+    "letters.publish": say("Publishing a letter at the end of its embargo"),
+    "works.index": say("Making works searchable"),
+    "works.tell_of_claims": say("Telling companies of titles in two lists"),
+}
 SPEC = Spec(
     columns=(
         Column("to", say("To")),
@@ -121,6 +131,7 @@ def index() -> ResponseReturnValue:
     return render_template(
         "notifications/index.html", messages=found, kinds=KIND_WORDS, states=STATE_WORDS,
         table=table.of(tables.Slice(found, page, pages, count)),
+        given_up=db.read(queue.given_up, current_act()), jobs=JOB_WORDS,
     )  # fmt: skip
 
 
@@ -129,6 +140,13 @@ def repeat(outgoing_id: str) -> ResponseReturnValue:
     """Send a message again that did not arrive."""
     db.run(outbox.repeat, current_act(), message_id=outgoing_id)
     return done(say("The message is sent again."), "notifications.index")
+
+
+@route(bp, "/messages/jobs/repeat", Permission.messages_repeat, methods=("POST",))
+def repeat_jobs() -> ResponseReturnValue:
+    """Have the worker begin anew what it has given up."""
+    db.run(queue.try_again, current_act())
+    return done(say("What was given up is tried again."), "notifications.index")
 
 
 # --- the inbox of a laptop ------------------------------------------------------------------------

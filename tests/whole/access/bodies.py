@@ -288,6 +288,7 @@ BODIES: Mapping[str, Maker] = {
     "campaigns.stage": {"stage": "letter"},
     "correspondence.answer": {"answer": "Thank you."},
     "notifications.repeat": {},
+    "notifications.repeat_jobs": {},
     "correspondence.confirm": lambda _made: {"at": _now()},
     "correspondence.dispatch": lambda _made: {"at": _now(), "tracking": "1-2"},
     "correspondence.fail": lambda _made: {"at": _now(), "note": "Came back."},
