@@ -71,6 +71,19 @@ def take(database: db.Database, where: str) -> None:
     )
 
 
+def copy_all(source: db.Database, target: db.Database) -> None:
+    """All rows of *source* into *target*, which has the same tables."""
+    if target.is_sqlite:
+        take(target, keep(source))
+        return
+    with source.read.connect() as there, target.write.begin() as here:
+        here.exec_driver_sql("SET LOCAL session_replication_role = replica")  # in any order, past every guard
+        for table in db.Base.metadata.sorted_tables:
+            here.execute(sa.delete(table))
+            if rows := [dict(row) for row in there.execute(sa.select(table)).mappings()]:
+                here.execute(table.insert(), rows)
+
+
 def _name(database: db.Database) -> str:
     return str(sa.make_url(database.url).database)
 

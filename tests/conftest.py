@@ -386,6 +386,15 @@ ON_POSTGRES = pytest.mark.parametrize(
 
 
 @pytest.fixture
+def app(tmp_path: Path, database: db.Database) -> Iterator[Flask]:
+    """The portal on a fresh database of each kind in turn."""
+    from tests.whole.small import small_app
+
+    with small_app(tmp_path, database) as made:
+        yield made
+
+
+@pytest.fixture
 def forgetful(monkeypatch: pytest.MonkeyPatch) -> None:
     """Every page asks for all that it needs, as just after a write."""
     monkeypatch.setattr(db.Reading, "MOST", 0)

@@ -97,7 +97,7 @@ def test_no_more_than_so_many_answers_are_kept(elsewhere, monkeypatch):
     assert page() is not page()
 
 
-def test_what_is_remembered_may_not_ask_for_the_time(sqlite_database):
+def test_what_is_remembered_may_not_ask_for_the_time(database):
     with pytest.raises(RuntimeError, match="depend on the time"):
         page(db.once(db.time_of))
     assert page(lambda session: (names(session), db.time_of(session)))

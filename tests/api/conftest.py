@@ -1,13 +1,12 @@
 """One portal for all tests of the API; each finds it as it was made."""
 
 import shutil
-import sqlite3
-from contextlib import closing
 
 import pytest
 
 from portal import db
 from portal.notifications import mailer
+from tests import again
 from tests.api import ground
 from tests.signed_in import vouch
 from tests.whole.proof import ProofingClient
@@ -28,16 +27,12 @@ def made_once(tmp_path_factory):
 
 
 @pytest.fixture
-def portal(made_once):
-    app, folder, database, its_mailer = made_once
-    db.use(database)
+def portal(made_once, database):
+    app, folder, source, its_mailer = made_once
     mailer.configure(its_mailer)
-    with closing(sqlite3.connect(folder / "rensho.db")) as file, closing(sqlite3.connect(":memory:")) as copy:
-        file.backup(copy)
-        yield app
-        copy.backup(file)
+    again.filled(source.url, lambda: again.copy_all(source, database))
+    yield app
     shutil.copytree(folder / "keys-then", folder / "keys", dirs_exist_ok=True)
-    db.use(None)
 
 
 @pytest.fixture

@@ -176,3 +176,9 @@ def test_a_list_is_returned_and_a_vote_cancelled(api):
     vote, why = f"/api/v1/rounds/{things()['round_id'][-1]}", {"reason": "A year is missing."}
     assert api.post(f"{vote}/cancel", json=why).json["close_reason"] == why["reason"]
     assert api.post(address(OPERATIONS["return_submission"]), json=why).json["state"] == "returned"
+
+
+def test_a_campaign_goes_up_its_ladder_and_not_down(api):
+    path = f"/api/v1/campaigns/{things()['campaign_id'][0]}/stage"
+    assert api.post(path, json={"stage": "settlement", "reason": "Agreed."}).json["stage"] == "settlement"
+    assert api.post(path, json={"stage": "outreach"}).status_code == 409

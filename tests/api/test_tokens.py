@@ -80,7 +80,7 @@ def test_it_has_the_roles_of_its_seat_and_ends_with_it(empty):
     assert api.get(MEMBERS).status_code == 401
 
 
-def test_it_ends_with_its_time_and_rests_with_the_account(sqlite_database):
+def test_it_ends_with_its_time_and_rests_with_the_account(database):
     act = colleague()
     secret = token(act).secret
     assert used(secret, days=8.9)
@@ -121,7 +121,7 @@ def test_no_kept_answer_holds_an_erased_address(empty):
     assert column("SELECT key FROM api_answer") == ["other"]
 
 
-def test_only_its_owner_and_administrators_see_and_revoke_it(sqlite_database):
+def test_only_its_owner_and_administrators_see_and_revoke_it(database):
     owner, other, administrator = colleague(), colleague(), colleague(Role.administrator)
     made = token(owner)
     assert [len(db.read(tokens.tokens, one)) for one in (owner, other, administrator)] == [1, 0, 1]
@@ -134,7 +134,7 @@ def test_only_its_owner_and_administrators_see_and_revoke_it(sqlite_database):
         db.run(tokens.revoke, owner, token_id=made.id)
 
 
-def test_what_is_not_made(sqlite_database):
+def test_what_is_not_made(database):
     act = colleague()
     for wrong in (
         {"name": " "},
@@ -219,7 +219,10 @@ def test_no_secret_is_in_the_database_or_the_log(portal, caplog):
     with caplog.at_level(logging.DEBUG):
         secrets = token().secret, made.secret, granted(portal, made.id, made.secret).json["access_token"]
     with db.current().read.connect() as connection:
-        everything = "".join(connection.connection.driver_connection.iterdump()) + caplog.text
+        rows = [
+            tuple(row) for one in db.Base.metadata.tables.values() for row in connection.execute(one.select())
+        ]
+    everything = repr(rows) + caplog.text
     assert made.id in everything
     assert not any(one.removeprefix(tokens.PREFIX) in everything for one in secrets)
 

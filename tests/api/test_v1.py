@@ -1,8 +1,5 @@
 """The API: what anyone may read, how it refuses, and the pages about it."""
 
-from collections.abc import Iterator
-from pathlib import Path
-
 import pytest
 from flask import Flask
 
@@ -11,13 +8,7 @@ from portal.api import tokens
 from portal.kernel.digest import digest_bytes
 from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
 from tests.correspondence.test_web import publish
-from tests.whole.small import seated, small_app, submit
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
+from tests.whole.small import seated, submit
 
 
 @pytest.fixture

@@ -162,7 +162,7 @@ def test_an_entry_is_told_signed_and_once(database, receiver) -> None:
     assert attempts() == [(204, ""), (204, "")]
 
 
-def test_only_the_kinds_asked_for(sqlite_database, receiver) -> None:
+def test_only_the_kinds_asked_for(database, receiver) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM, kind="members:seat:added")
     db.run(write, SYSTEM)
@@ -170,7 +170,7 @@ def test_only_the_kinds_asked_for(sqlite_database, receiver) -> None:
 
 
 @pytest.mark.parametrize("status", [302, 400, 429, 500])
-def test_a_refusal_is_tried_again_with_the_same_id(sqlite_database, receiver, status) -> None:
+def test_a_refusal_is_tried_again_with_the_same_id(database, receiver, status) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
     db.run(calling.queue_calls, SYSTEM)
@@ -184,7 +184,7 @@ def test_a_refusal_is_tried_again_with_the_same_id(sqlite_database, receiver, st
     assert attempts() == [(status, "")] * 2
 
 
-def test_gone_means_no_more(sqlite_database, receiver) -> None:
+def test_gone_means_no_more(database, receiver) -> None:
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
     db.run(calling.queue_calls, SYSTEM)
@@ -199,7 +199,7 @@ def test_gone_means_no_more(sqlite_database, receiver) -> None:
     assert len(receiver.calls) == 1
 
 
-def test_a_disabled_endpoint_is_not_called(sqlite_database, receiver) -> None:
+def test_a_disabled_endpoint_is_not_called(database, receiver) -> None:
     registered(receiver.url, "letters:")
     admin = act_of()
     (endpoint,) = db.read(webhooks.endpoints, admin)
@@ -213,7 +213,7 @@ def test_a_disabled_endpoint_is_not_called(sqlite_database, receiver) -> None:
         db.run(webhooks.disable, admin, endpoint_id=endpoint.id)
 
 
-def test_loopback_is_refused_where_it_is_not_a_test(sqlite_database, receiver) -> None:
+def test_loopback_is_refused_where_it_is_not_a_test(database, receiver) -> None:
     """An endpoint that slipped into the table is stopped at the call as well."""
     registered(receiver.url, "letters:")
     db.run(write, SYSTEM)
@@ -223,14 +223,14 @@ def test_loopback_is_refused_where_it_is_not_a_test(sqlite_database, receiver) -
     assert attempts()[0][0] is None
 
 
-def test_the_secret_is_not_in_the_database(sqlite_database, receiver) -> None:
+def test_the_secret_is_not_in_the_database(database, receiver) -> None:
     secret = registered(receiver.url)
     stored = db.read(lambda s, _a: s.scalar(sa.text("SELECT secret FROM webhook_endpoint")), SYSTEM)
     assert secret.removeprefix("whsec_").encode() not in bytes(stored)
     assert base64.b64decode(secret.removeprefix("whsec_")) not in bytes(stored)
 
 
-def test_who_may_register(sqlite_database) -> None:
+def test_who_may_register(database) -> None:
     call = {"url": "https://hooks.example/x", "kinds": (), "secret_key": KEY}
     with pytest.raises(Forbidden):
         db.run(webhooks.register, act_of(Role.case_manager), **call)
@@ -273,7 +273,7 @@ def called(receiver: Receiver, **ago: float) -> tuple[dict[str, str], bytes]:
 
 
 def test_the_sample_receiver_takes_ours_once_and_nothing_altered_or_stale(
-    sqlite_database, receiver, tmp_path
+    database, receiver, tmp_path
 ) -> None:
     secret, events = registered(receiver.url, "letters:"), []
     headers, body = called(receiver)
@@ -300,7 +300,7 @@ def test_the_sample_receiver_takes_ours_once_and_nothing_altered_or_stale(
 @pytest.mark.parametrize(
     ("hours", "at_once", "both"), [(23, False, True), (25, False, False), (0, True, False)]
 )
-def test_the_old_secret_signs_for_a_day(sqlite_database, receiver, hours, at_once, both) -> None:
+def test_the_old_secret_signs_for_a_day(database, receiver, hours, at_once, both) -> None:
     old, then = registered(receiver.url, "letters:"), system_act(now().at - timedelta(hours=hours))
     (endpoint,) = db.read(webhooks.endpoints, then)
     new = db.run(webhooks.rotate, then, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once)

@@ -70,7 +70,7 @@ def test_who_failed_holds_up_nobody_and_signs_the_same_checkpoint_later(database
         assert (attest(away, there, hours=1), seen()) == ({"away": None}, {"away": 5, "there": 5})
 
 
-def test_an_answer_that_was_lost_is_asked_for_again(sqlite_database, key):
+def test_an_answer_that_was_lost_is_asked_for_again(database, key):
     with Witness(key.vkey, "w") as witness:
         grow(key, 5)
         witness.size, witness.root = 5, db.read(lambda session, _: log.root(session), ACT)
@@ -90,7 +90,7 @@ def test_an_answer_that_was_lost_is_asked_for_again(sqlite_database, key):
         ({"url": "http://127.0.0.1:1"}, "No usable answer"),
     ],
 )
-def test_trouble_is_said_and_nothing_kept(sqlite_database, key, trouble, said):
+def test_trouble_is_said_and_nothing_kept(database, key, trouble, said):
     with Witness(key.vkey, "w") as witness:
         grow(key, 5)
         vars(witness).update(trouble)
@@ -99,7 +99,7 @@ def test_trouble_is_said_and_nothing_kept(sqlite_database, key, trouble, said):
 
 
 @pytest.mark.parametrize("kind", [4, 6])
-def test_a_wrong_time_and_a_forged_signature_are_not_kept(sqlite_database, key, kind):
+def test_a_wrong_time_and_a_forged_signature_are_not_kept(database, key, kind):
     with Witness(key.vkey, "w", kind) as witness:
         grow(key, 5)
         for seconds in (-7_200, 1 << 62):

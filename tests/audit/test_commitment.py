@@ -60,14 +60,14 @@ def test_an_entry_says_nothing_and_its_opening_all(database):
     assert commitment.opens(entry.data, given_)
 
 
-def test_the_same_said_twice_cannot_be_told_to_be_the_same(sqlite_database):
+def test_the_same_said_twice_cannot_be_told_to_be_the_same(database):
     for _ in range(2):
         db.run(write, ACT)
     first, second = (json.loads(one.data)["content"] for one in db.read(log.entries, make_act(Role.auditor)))
     assert first != second
 
 
-def test_every_commitment_is_of_one_length(sqlite_database):
+def test_every_commitment_is_of_one_length(database):
     db.run(write, ACT)
     db.run(write, ACT, subject="x", payload={"long": "a" * 9_000})
     assert len({len(one.data) for one in db.read(log.entries, make_act(Role.auditor))}) == 1
@@ -81,7 +81,7 @@ def test_only_letters_that_went_out_and_the_logs_keys_are_public():
 
 
 @pytest.mark.parametrize("kind", sorted(commitment.PUBLIC))
-def test_what_is_public_is_open_and_has_nothing_to_open_it(sqlite_database, kind):
+def test_what_is_public_is_open_and_has_nothing_to_open_it(database, kind):
     db.run(write, ACT, kind=kind)
     entry = only()
     assert entry.is_public
@@ -92,7 +92,7 @@ def test_what_is_public_is_open_and_has_nothing_to_open_it(sqlite_database, kind
     assert (seen.kind, seen.subject) == (kind, "subject-1")
 
 
-def test_a_stranger_reads_place_time_and_hash(sqlite_database):
+def test_a_stranger_reads_place_time_and_hash(database):
     db.run(write, ACT)
     (seen,) = db.read(log.open_entries, ACT)
     assert (seen.position, seen.kind, seen.subject, seen.at) == (0, None, None, AT)
@@ -102,7 +102,7 @@ def test_a_stranger_reads_place_time_and_hash(sqlite_database):
     assert "subject-1" not in repr(seen)
 
 
-def test_only_staff_are_given_openings_by_position(sqlite_database):
+def test_only_staff_are_given_openings_by_position(database):
     db.run(write, ACT)
     assert db.read(log.opening_at, make_act(Role.auditor), position=0) == opening()
     assert db.read(log.opening_at, make_act(Role.auditor), position=7) is None
@@ -110,7 +110,7 @@ def test_only_staff_are_given_openings_by_position(sqlite_database):
         db.read(log.opening_at, ACT, position=0)
 
 
-def test_the_content_is_taken_when_it_is_said(sqlite_database):
+def test_the_content_is_taken_when_it_is_said(database):
     def use_case(session, act):
         payload = {"works": [1]}
         log.append(session, act, KIND, "x", payload)

@@ -123,13 +123,13 @@ def test_the_payload_is_taken_when_it_is_said(database):
     [("letters", "s", {}), ("a:b", "s", {}), ("A:b:c", "s", {}), ("a:b:c", "", {}), ("a:b:c", "s" * 65, {}),
      ("a:b:c", "s", {"x": "あ" * 22_000})],
 )  # fmt: skip
-def test_what_cannot_be_an_entry(sqlite_database, kind, subject, payload):
+def test_what_cannot_be_an_entry(database, kind, subject, payload):
     with pytest.raises(ValueError):
         db.run(lambda s, a: log.append(s, a, kind, subject, payload), ACT)
     assert all_entries() == ()
 
 
-def test_longest_entry(sqlite_database):
+def test_longest_entry(database):
     empty = 0
 
     def use_case(session, act, length):
@@ -170,7 +170,7 @@ def test_checkpoint_and_proof_convince_a_stranger(database, key):
     assert proof("no:such:thing", "s0") is None
 
 
-def test_the_latest_of_several_entries_is_proved(sqlite_database, key):
+def test_the_latest_of_several_entries_is_proved(database, key):
     for n in range(3):
         db.run(lambda s, a, n=n: log.append(s, a, "letters:letter:issued", "same", {"n": n}), ACT)
     db.run(sign, ACT, key=key)
@@ -196,7 +196,7 @@ def test_an_empty_log_can_be_signed_and_grows_from_there(database, key):
     assert check(key) == recheck.LogCheck(3, 2, ())
 
 
-def test_entries_of_the_same_transaction_are_not_signed_yet(sqlite_database, key):
+def test_entries_of_the_same_transaction_are_not_signed_yet(database, key):
     def both(session, act):
         add(session, act)
         return log.sign_checkpoint(session, act, key)
@@ -205,7 +205,7 @@ def test_entries_of_the_same_transaction_are_not_signed_yet(sqlite_database, key
     assert db.run(sign, ACT, key=key).size == 1
 
 
-def test_a_crash_after_signing_gives_the_same_signature_again(sqlite_database, key):
+def test_a_crash_after_signing_gives_the_same_signature_again(database, key):
     db.run(add, ACT, count=3)
 
     def crash(session, act):
@@ -244,7 +244,7 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
     fresh.dispose()
 
 
-def test_another_key_is_refused(sqlite_database, key, tmp_path):
+def test_another_key_is_refused(database, key, tmp_path):
     db.run(add, ACT)
     db.run(sign, ACT, key=key)
     other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
@@ -290,7 +290,7 @@ def test_the_recheck_finds_what_was_changed(database, key, statement, problem):
     assert any(problem in p for p in found), found
 
 
-def test_pages_of_entries(sqlite_database):
+def test_pages_of_entries(database):
     db.run(add, ACT, count=30)
     db.run(add, ACT, count=5, kind="a:b:c", subject="x")
     page = db.read(log.entries, AUDITOR, limit=20)

@@ -45,7 +45,7 @@ def key(tmp_path: Path) -> keys.LogKey:
 
 
 @pytest.fixture
-def client(sqlite_database: db.Database, key: keys.LogKey) -> FlaskClient:
+def client(database: db.Database, key: keys.LogKey) -> FlaskClient:
     act = make_act()
     db.run(write, act, count=ENTRIES)
     db.run(log.sign_checkpoint, system_act(act.at), key=key)

@@ -57,6 +57,7 @@ def test_a_warm_page_asks_little_and_the_same_of_any_association(counts, name):
 
 
 @pytest.mark.parametrize("name", [*PAGES, "verdict", "signing"])
+@pytest.mark.undisturbed
 def test_no_statement_is_asked_for_each_member(counts, name):
     few, many = (one[name, "cold"] for one in counts)
     assert few.statements == many.statements

@@ -36,7 +36,7 @@ def house(database) -> House:
 
 
 @pytest.fixture
-def lite(sqlite_database) -> House:
+def lite(database) -> House:
     return make_house()
 
 

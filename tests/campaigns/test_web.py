@@ -1,21 +1,9 @@
 """The pages of a campaign, clicked through."""
 
-from collections.abc import Iterator
-from pathlib import Path
-
-import pytest
-from flask import Flask
-
 from tests.whole.proof import page, text_of
-from tests.whole.small import client_of, seated, small_app, submit
+from tests.whole.small import client_of, seated, submit
 
 from .test_service import make_house
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def shown(answer) -> str:

@@ -75,7 +75,7 @@ class LetterOut:
 
 
 @pytest.fixture
-def out(sqlite_database: db.Database) -> LetterOut:
+def out(database: db.Database) -> LetterOut:
     return fill()
 
 
@@ -86,9 +86,9 @@ def issued(database, stage_of, tmp_path) -> Issued:
 
 
 @pytest.fixture
-def served(tmp_path, sqlite_template, stage_of):
+def served(tmp_path, database, stage_of):
     """The same with its application, on SQLite."""
-    with small_app(tmp_path, sqlite_template) as app:
+    with small_app(tmp_path, database) as app:
         yield app, Issued(stage_of(6, officers=1), app.extensions["rensho-house"])
 
 

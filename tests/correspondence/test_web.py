@@ -1,9 +1,7 @@
 """The pages after the letter is out, clicked through; and the public pages of a published letter."""
 
 import io
-from collections.abc import Iterator
 from datetime import UTC, datetime
-from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
@@ -13,15 +11,9 @@ from portal import db
 from portal.kernel.act import system_act
 from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 
 SYSTEM = system_act(datetime(2026, 12, 2, tzinfo=UTC))
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

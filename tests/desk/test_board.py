@@ -52,12 +52,6 @@ class Voting:
 
 
 @pytest.fixture
-def app(tmp_path, sqlite_template):
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
-
-
-@pytest.fixture
 def voting(app):
     return Voting(app, 3)
 

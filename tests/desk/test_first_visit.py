@@ -1,23 +1,14 @@
 """A member's home and every page it leads to: just asked, taking part, having said no, having left."""
 
 import re
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask
 
 from portal import db
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import Stage, set_stage
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def become(stage: Stage, member_id: str, state: str) -> None:

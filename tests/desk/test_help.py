@@ -1,27 +1,18 @@
 """Help: the words agree with docs/words.md and with the pages, the texts with each other, the table with POLICY."""
 
 import re
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from babel.messages.pofile import read_po
-from flask import Flask
 
 from portal.desk import glossary, powers, prose
 from portal.kernel.act import POLICY, Permission, Role
 from portal.members.values import ROLE_WORDS
 from tests.whole.proof import page, text_of
-from tests.whole.small import small_app
 
 ROOT = Path(__file__).resolve().parents[2]
 TEXTS = ("help", "guide-member", "guide-staff")
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def documented() -> dict[str, str]:

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.usefixtures("inbox")
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     act = system_act(datetime.now(UTC))
     app = small_app(tmp_path)
     db.run(members.set_association, act, **ASSOCIATION)

@@ -33,7 +33,7 @@ def stage(database, stage_of):
 
 
 @pytest.fixture
-def lite(sqlite_database, stage_of):
+def lite(database, stage_of):
     return stage_of(2)
 
 

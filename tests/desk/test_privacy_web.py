@@ -4,18 +4,10 @@ import json
 import os
 from pathlib import Path
 
-import pytest
-
 from portal import db
 from portal.members import service as members
 from tests.signoffs.stage import set_the_stage
-from tests.whole.small import client_of, small_app, submit
-
-
-@pytest.fixture
-def app(tmp_path, sqlite_template):
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
+from tests.whole.small import client_of, submit
 
 
 def keep(name, answer):

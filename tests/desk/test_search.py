@@ -1,10 +1,8 @@
 """The search over all rooms: each finds what is its own, in any script, and nothing of anybody else."""
 
 import re
-from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
@@ -29,7 +27,6 @@ from tests.signed_in import client_for
 from tests.signoffs.stage import letters_alone, set_the_stage
 from tests.whole.proof import page, text_of
 from tests.whole.rows import insert
-from tests.whole.small import small_app
 
 AT = datetime(2026, 11, 22, 9, tzinfo=UTC)
 CANARY = "カナリア"
@@ -336,12 +333,6 @@ def test_any_text_is_answered_or_refused(text):
 
 
 # --- pages ----------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

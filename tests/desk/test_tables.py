@@ -2,13 +2,9 @@
 
 import io
 import zipfile
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
-import pytest
 import sqlalchemy as sa
-from flask import Flask
 
 from portal import db
 from portal.app import make_worker
@@ -16,14 +12,8 @@ from portal.desk.tables import exhibits_csv
 from portal.evidence.service import ExhibitView
 from portal.works.rows import Kind, WorkRow
 from portal.works.tables import read
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import MIST, ROCKET, set_stage
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def test_staff_take_all_tables_along(app):

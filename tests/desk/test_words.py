@@ -2,12 +2,8 @@
 
 import io
 import re
-from collections.abc import Iterator
-from pathlib import Path
 
-import pytest
 import sqlalchemy as sa
-from flask import Flask
 
 from portal import db
 from portal.kernel.act import Role
@@ -16,14 +12,8 @@ from portal.kernel.sentence import say
 from tests.conftest import make_act
 from tests.whole.proof import page, text_of
 from tests.whole.rows import insert
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import AT, set_stage
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def japanese(app, act):

@@ -1,7 +1,6 @@
 """The guided brief in the browser: saved step by step, nothing lost, nothing overwritten, composed."""
 
 import re
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -20,13 +19,7 @@ from portal.files.store import FileStore
 from portal.kernel.act import Act, Role
 from tests.signoffs.stage import AT, Stage, set_the_stage
 from tests.whole.proof import page, text_of
-from tests.whole.small import client_of, small_app
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
+from tests.whole.small import client_of
 
 
 @pytest.fixture

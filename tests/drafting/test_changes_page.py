@@ -1,8 +1,6 @@
 """What changed between two revisions, as a member reads it: on the page, on paper, and since it signed."""
 
 import re
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from flask import Flask
@@ -13,15 +11,9 @@ from portal.signoffs import service as signoffs
 from tests.paper.reading import pages_of
 from tests.signoffs.stage import DUE, LATER, Stage, set_the_stage
 from tests.whole.proof import page, text_of
-from tests.whole.small import client_of, small_app
+from tests.whole.small import client_of
 
 SINCE = "What has changed since the revision your company signed"
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

@@ -1,8 +1,5 @@
 """The pages of the clause library: found by filters, written by staff, released by counsel."""
 
-from collections.abc import Iterator
-from pathlib import Path
-
 import pytest
 from flask import Flask
 
@@ -10,7 +7,7 @@ from portal.drafting.clause_listed import beginning
 from portal.kernel.act import Role
 from tests.drafting.test_library import somebody
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 
 WRITTEN = {
     "id": "uk-voice", "purpose": "law", "jurisdiction": "uk", "tones": ["request", "notice"], "optional": "yes",
@@ -18,12 +15,6 @@ WRITTEN = {
     "keep_en": "generally\r\n", "citation": "An Act, section 1", "source": "The Act", "order": "60",
     "note": "Asked for by a member.",
 }  # fmt: skip
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def rows(html: str) -> list[str]:

@@ -12,13 +12,7 @@ from portal.notifications import delivery, mailer
 from tests.drafting.test_commenting import block, latest, member
 from tests.drafting.test_proposing import edit, found, propose, working
 from tests.signoffs.stage import set_the_stage
-from tests.whole.small import client_of, small_app, submit
-
-
-@pytest.fixture
-def app(tmp_path, sqlite_template):
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
+from tests.whole.small import client_of, submit
 
 
 @pytest.fixture

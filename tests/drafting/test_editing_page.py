@@ -1,10 +1,8 @@
 """The page on which the draft is written: kept by itself while somebody writes, shown before it is saved."""
 
 import re
-from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
-from pathlib import Path
 
 import pytest
 from flask import Flask
@@ -16,15 +14,9 @@ from portal.kernel.act import Role, system_act
 from tests.conftest import make_act
 from tests.signoffs.stage import Stage, set_the_stage
 from tests.whole.proof import ProofingClient, page, text_of
-from tests.whole.small import client_of, seated, small_app
+from tests.whole.small import client_of, seated
 
 BY_ITSELF = {"HX-Request": "true"}
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

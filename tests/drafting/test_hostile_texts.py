@@ -4,10 +4,9 @@
 saved, since nothing is lost that somebody typed, and named with their places before anything is published.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from io import BytesIO
 from itertools import takewhile
-from pathlib import Path
 from types import SimpleNamespace
 from zipfile import ZipFile
 
@@ -29,7 +28,7 @@ from tests.paper.examples import sample
 from tests.paper.reading import pages_of
 from tests.signoffs.stage import Stage, set_the_stage
 from tests.whole.proof import page, text_of
-from tests.whole.small import client_of, small_app
+from tests.whole.small import client_of
 
 pytestmark = pytest.mark.hostile("a text that is more than its words")
 
@@ -81,12 +80,6 @@ def letter_of(texts: Mapping[str, str], subject: str = "A request") -> Document:
     section = Section("standing", "Who we are", (*blocks, Block("d1", BlockKind.demand, "Stop.", 1)))
     codes = ("en", "ja")
     return Document(codes, "en", dict.fromkeys(codes, subject), dict.fromkeys(codes, (section,)))
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

@@ -87,7 +87,7 @@ def test_words_are_usable_once_counsel_released_them_and_other_words_are_not(dat
     assert wrong("uk-voice") is None
 
 
-def test_a_release_is_taken_back_and_given_again(sqlite_database, staff, counsel):
+def test_a_release_is_taken_back_and_given_again(database, staff, counsel):
     write(staff)
     for _ in range(2):
         decide(library.release, counsel)
@@ -102,7 +102,7 @@ def test_a_release_is_taken_back_and_given_again(sqlite_database, staff, counsel
     assert len(seen.decisions) == 4
 
 
-def test_a_shipped_clause_that_nobody_verified_is_released_too(sqlite_database, counsel):
+def test_a_shipped_clause_that_nobody_verified_is_released_too(database, counsel):
     (clause,) = (one for one in shipped() if one.verified_on is None)
     assert wrong(clause.id)
     decide(library.release, counsel, clause)
@@ -125,7 +125,7 @@ def test_an_own_version_of_a_shipped_clause_takes_its_place_when_it_is_released(
     assert [one.number for one in seen.versions] == [1, 0]
 
 
-def test_who_may_what(sqlite_database, staff, counsel):
+def test_who_may_what(database, staff, counsel):
     with pytest.raises(Forbidden):
         write(make_act(Role.auditor))
     write(staff)
@@ -137,7 +137,7 @@ def test_who_may_what(sqlite_database, staff, counsel):
         db.read(library.history, staff, clause_id="nothing")
 
 
-def test_what_is_on_the_screen_counts(sqlite_database, staff, counsel):
+def test_what_is_on_the_screen_counts(database, staff, counsel):
     write(staff)
     later = replace(OWN, citation="An Act, section 2")
     write(staff, later, after=1)
@@ -184,7 +184,7 @@ def test_versions_and_decisions_never_change_and_are_in_the_log(database, staff,
         ({"not_with": frozenset({"nothing"})}, "not_with"),
     ],
 )
-def test_a_clause_that_is_not_fit_says_where(sqlite_database, staff, change, where):
+def test_a_clause_that_is_not_fit_says_where(database, staff, change, where):
     with pytest.raises(Invalid) as caught:
         write(staff, replace(OWN, **change))
     assert where in [problem.where for problem in caught.value.problems]

@@ -22,7 +22,7 @@ def stage(database):
 
 
 @pytest.fixture
-def lite(sqlite_database):
+def lite(database):
     return set_the_stage(2)
 
 

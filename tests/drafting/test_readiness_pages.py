@@ -1,8 +1,5 @@
 """The pages of the readiness check, and of the words that wait for counsel."""
 
-from collections.abc import Iterator
-from pathlib import Path
-
 import pytest
 from flask import Flask
 
@@ -13,13 +10,7 @@ from portal.kernel.errors import Conflict
 from tests.drafting.test_editing_page import fields
 from tests.signoffs.stage import Stage, set_the_stage
 from tests.whole.proof import ProofingClient, page, text_of
-from tests.whole.small import client_of, small_app
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
+from tests.whole.small import client_of
 
 
 @pytest.fixture

@@ -2,9 +2,7 @@
 
 import io
 import re
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
@@ -21,13 +19,7 @@ from tests.conftest import make_act
 from tests.drafting.word_editor import Word, repacked
 from tests.signoffs.stage import DUE, LATER, Stage, set_the_stage
 from tests.whole.proof import page, text_of
-from tests.whole.small import client_of, small_app, submit
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
+from tests.whole.small import client_of, submit
 
 
 @pytest.fixture

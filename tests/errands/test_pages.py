@@ -2,10 +2,8 @@
 
 import io
 import re
-from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
@@ -20,17 +18,11 @@ from portal.works.tables import SMALL_ROWS, is_small, read
 from tests.conftest import make_act
 from tests.whole.proof import page, text_of
 from tests.whole.rows import insert
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import MEMBER_ROLES, Stage, set_stage
 from tests.works.workbooks import workbook
 
 MANY = SMALL_ROWS + 500
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture
@@ -228,6 +220,7 @@ def test_the_file_of_a_member_that_left_is_no_longer_made(app, stage):
 
 
 @pytest.mark.usefixtures("forgetful")
+@pytest.mark.parametrize("database", ["sqlite"], indirect=True)  # whose plan it reads
 def test_the_frame_asks_once(app, stage):
     """One look into an index on every page; none for whoever is not signed in."""
     one = seated(app, stage.one)

@@ -2,13 +2,11 @@
 
 import io
 import threading
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask
 
 from portal import db
 from portal.evidence import service as evidence
@@ -17,7 +15,7 @@ from portal.files.store import FileStore
 from portal.kernel.digest import digest_bytes
 from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import AT, Stage, set_stage
 
 
@@ -112,7 +110,7 @@ def test_exhibits_are_numbered_and_stay(stage, files):
     "changes",
     [{"title": {}}, {"title": {"en": " "}}, {"data": b""}, {"captured_at": AT + timedelta(minutes=1)}],
 )
-def test_what_is_not_whole_is_refused(sqlite_database, files, changes):
+def test_what_is_not_whole_is_refused(database, files, changes):
     stage = set_stage()
     with pytest.raises(Invalid):
         add(stage, files, **changes)
@@ -158,12 +156,6 @@ def test_exhibits_added_at_once_get_numbers_of_their_own(stage, files):
 
 
 # --- pages ----------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.mark.asvs("3.2.1", "5.4.1")

@@ -1,13 +1,11 @@
 """Notices from exhibits and works: true, whole, and about nobody else's works."""
 
 import json
-from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from flask import Flask
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -22,7 +20,7 @@ from portal.works.claiming import NOT_OURS
 from portal.works.identifiers import Identifier, Scheme
 from portal.works.rows import Kind, Listing, WorkRow
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import AT, MIST, ROCKET, Stage, set_stage
 
 SALT = WorkRow("塩の道", kind=Kind.film, url="https://mist.example/salt/")
@@ -202,12 +200,6 @@ def test_no_notice_about_another_s_works(database, files):
 
 
 # --- the page -------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def test_the_page_fills_in_what_is_named_and_gives_both_files(app, files):

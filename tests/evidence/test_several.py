@@ -16,12 +16,12 @@ from portal.kernel.act import system_act
 from portal.kernel.digest import digest_bytes
 from portal.kernel.errors import Invalid
 from portal.members import service as members
-from tests.evidence.test_evidence import add, app, files, stage
+from tests.evidence.test_evidence import add, files, stage
 from tests.whole.proof import page, text_of
 from tests.whole.small import seated, submit
 from tests.works.lists import set_stage
 
-__all__ = ["app", "files", "stage"]
+__all__ = ["files", "stage"]
 
 
 def compose(stage, change=lambda brief: brief):

@@ -11,7 +11,7 @@ import importlib
 import re
 import threading
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial, reduce
@@ -27,10 +27,13 @@ from portal import db
 from portal.config import ROOT
 from portal.db import transactions
 from portal.kernel.errors import Refused
+from tests import again
 from tests.faults.failing import BROKEN, between, fail
 
 KINDS = ("sqlite", "postgresql")
-_LISTS = re.compile(r" UNION ALL .*| VALUES .*| IN \((?!SELECT).*|\d+")
+_OF_MANY = {"portal.api.serving._write", "portal.members.account_views.person", "portal.cli._with_person"}
+"""These run one of a table: the API's operations, or what is done to an account."""
+_LISTS = re.compile(r" UNION ALL .*| VALUES .*| IN \((?!SELECT)(?:[^()]|\([^()]*\))*\)|\d+")
 """What makes one statement many, by how many rows it is about."""
 
 
@@ -40,25 +43,50 @@ def name_of(use_case: Any) -> str:
 
 
 def use_cases() -> set[str]:
-    """All that the program hands to `db.run` by name, and the API's operations that write."""
+    """All that the program hands to `db.run`, and the API's operations that write."""
     from portal.api.v1 import OPERATIONS
+    from portal.members.account_views import _DEEDS
 
     found = {name_of(one.function) for one in OPERATIONS.values() if one.writes}
+    found |= {name_of(deed) for deed, _told in _DEEDS.values()}
     for path in (ROOT / "portal").rglob("*.py"):
-        nodes = list(ast.walk(ast.parse(path.read_text("utf-8"))))
-        calls = [one for one in nodes if isinstance(one, ast.Call) and ast.unparse(one.func) == "db.run"]
-        if not calls:
-            continue
-        module = ".".join(path.relative_to(ROOT).with_suffix("").parts)
-        names = dict(vars(importlib.import_module(module)))
-        for node in nodes:
-            if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("portal"):
-                exec(ast.unparse(node), names)  # those within functions too
-        for call in calls:
-            first, *rest = ast.unparse(call.args[0]).split(".")
-            with suppress(KeyError, AttributeError):  # a local one is known once it is met
-                found.add(name_of(reduce(getattr, rest, names[first])))
+        text, module = path.read_text("utf-8"), ".".join(path.relative_to(ROOT).with_suffix("").parts)
+        if "db.run(" in text:
+            found |= set(_run_in(ast.parse(text), f"{module}.", vars(importlib.import_module(module))))
     return found
+
+
+def _run_in(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[str]:
+    """Raises where it cannot tell which use case is meant: none is left out in silence."""
+    names, nodes = dict(outer), list(ast.iter_child_nodes(scope))
+    inner = []
+    for node in nodes:  # which grow meanwhile
+        if isinstance(node, ast.FunctionDef | ast.ClassDef):
+            inner.append(node)
+            names[node.name] = prefix + node.name
+            continue
+        nodes += ast.iter_child_nodes(node)
+        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("portal"):
+            exec(ast.unparse(node), names)
+        elif isinstance(node, ast.Assign):
+            names[ast.unparse(node.targets[0])] = node.value
+
+    def meant(one: Any) -> list[str]:
+        if isinstance(one, ast.IfExp):
+            return meant(one.body) + meant(one.orelse)
+        if isinstance(one, ast.Lambda):
+            return [f"{prefix}<lambda>"]
+        if isinstance(one, ast.AST):
+            first, *rest = ast.unparse(one).split(".")
+            return meant(reduce(getattr, rest, names[first]))
+        return [one if isinstance(one, str) else name_of(one)]
+
+    for node in nodes:
+        if isinstance(node, ast.Call) and ast.unparse(node.func) == "db.run":
+            yield from [] if prefix.removesuffix(".<locals>.") in _OF_MANY else meant(node.args[0])
+    for node in inner:
+        within = "" if isinstance(node, ast.ClassDef) else "<locals>."
+        yield from _run_in(node, f"{prefix}{node.name}.{within}", names)
 
 
 @dataclass(frozen=True)
@@ -119,10 +147,10 @@ class Campaign:
                 needs_twin = False
 
     def _on_the_twin(self, name: str, do: Callable[[], object]) -> None:
-        from tests.faults.routes import copy_rows, digests
+        from tests.faults.routes import digests
 
         with self._twin_in_use:
-            copy_rows(db.current(), self.twin)
+            again.copy_all(db.current(), self.twin)
             before = digests(self.twin)
             with suppress(Refused):
                 while self._attempt(Attempt(name, self.twin), do)[0] not in {"COMMIT", ""}:
@@ -154,6 +182,9 @@ class Campaign:
     def _meet(self, statement: str, connection: Any) -> None:
         if (attempt := self._mine()) is None or attempt.failed:
             return
+        if getattr(connection, "read_only", False):
+            return  # the end of a page's reading, after the use case
+        self._require(getattr(connection, "autocommit", 0) is not True, attempt.use_case, "in no transaction")
         text = _LISTS.sub("", " ".join(statement.split()))
         attempt.asked[text] += 1
         turn = min(attempt.asked[text], 3)  # of a loop, the first three
@@ -212,8 +243,8 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
     if hasattr(session.config, "workerinput"):
         return
     ledger = _ledger(session.config)
-    failed = {kind: ledger.failed(kind) for kind in KINDS}
-    every = use_cases().union(*failed.values())
+    every = use_cases()  # tests run parts of them too
+    failed = {kind: {name: of for name, of in ledger.failed(kind).items() if name in every} for kind in KINDS}
     wrong = [f"{name}: {one}" for name, found in ledger.failed("violations").items() for one in found]
     said = [f"{len(wrong)} times half done"]
     for kind, found in failed.items():

@@ -1,7 +1,7 @@
 """How much two web nodes, a worker and PostgreSQL on this one machine carry: ``python -m tests.faults.load``.
 
-First sign-offs by as many people at once as are asked for, with evidence, log entry and the receipt in the outbox: the form
-alone, sent within the five minutes for which a proof stands; then whole visits. How long the worker needs for the mail is told.
+First sign-offs by as many people at once as are asked for, with evidence, log entry and the receipt in the outbox: whole
+visits, then the form alone, sent within the five minutes for which a proof stands. How long the worker needs for the mail is told.
 Then the page on which strangers check letters, while others flood the sign-in and hold connections open.
 """
 
@@ -92,11 +92,12 @@ def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
     def waiting() -> int:
         return db.read(outbox.backlog, system_act(datetime.now(UTC))).waiting
 
+    people.visits = True  # first: later each company has hundreds of answers, and its page reads them all
     with people.working() as work:
         wait("everybody’s first", lambda: len(work.signed) >= len(people.coalition.signatories))
-        forms = measured(seconds)
-        people.visits = True
         visits = measured(seconds / 3)
+        people.visits = False
+        forms = measured(seconds)
     carried = Carried(forms, visits, waiting(), wait("the mail", lambda: not waiting(), 60 + 10 * seconds))
     return carried, work, count(people.app, people.coalition, work)
 

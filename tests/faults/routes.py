@@ -59,16 +59,6 @@ class Snapshot:
         again.take(self.database, self.where)
 
 
-def copy_rows(source: db.Database, target: db.Database) -> None:
-    """All rows of *source* into *target*, which has the same tables and is PostgreSQL."""
-    with source.read.connect() as there, target.write.begin() as here:
-        here.exec_driver_sql("SET LOCAL session_replication_role = replica")  # in any order, past every guard
-        for table in db.Base.metadata.sorted_tables:
-            here.execute(sa.delete(table))
-            if rows := [dict(row) for row in there.execute(sa.select(table)).mappings()]:
-                here.execute(table.insert(), rows)
-
-
 def seen(database: db.Database) -> None:
     """Have every session seen just now, for an hour: that it is written down is not what is looked at here."""
     table = db.Base.metadata.tables["session"]

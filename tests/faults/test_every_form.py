@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from portal import db
+from tests import again
 from tests.conftest import _postgres
 from tests.faults import routes
 from tests.faults.failing import failing
@@ -35,7 +36,7 @@ def made(request, one):
     database = one.database
     if request.param == "postgres":
         database = _postgres(request)
-        routes.copy_rows(one.database, database)
+        again.copy_all(one.database, database)
     db.use(database)
     yield replace(one, database=database)
     db.use(one.database)

@@ -17,6 +17,7 @@ from hashlib import sha256
 from typing import Any, Final
 from urllib.parse import urlsplit
 
+import sqlalchemy as sa
 from werkzeug.exceptions import HTTPException
 
 from portal import db
@@ -63,6 +64,7 @@ class Ground:
         # Putting the world back undoes that a session was used: after half an hour all would be strangers.
         self._file.execute("UPDATE session SET last_seen_at = '2199-01-01T00:00:00.000000Z'")
         self._mark()
+        self._file.executescript(";".join(_limits_of_postgresql()))
         self._file.backup(self._copy)
         self._version = self._now()
         self.rows = self._of_others()
@@ -262,3 +264,19 @@ def named_in_queries() -> set[str]:
         name for _, text in _texts("portal", "*.py") for names in asks.findall(text) for name in names if name
     }
     return found | {"sort", "order", "page", "select", "q"}
+
+
+def _limits_of_postgresql() -> Iterator[str]:
+    """Triggers that refuse a text or a number too large for its column. SQLite would keep it, and hide an error."""
+    for table in db.Base.metadata.sorted_tables:
+        beyond = ["0"]
+        for one in table.columns:
+            if most := getattr(one.type, "length", None):
+                beyond.append(f'length(NEW."{one.name}") > {most}')
+            elif bits := {sa.SmallInteger: 15, sa.Integer: 31}.get(type(one.type)):
+                beyond.append(f'abs(NEW."{one.name}") >= {1 << bits}')
+        for change in ("INSERT", "UPDATE"):
+            yield (
+                f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
+                f"WHEN {' OR '.join(beyond)} BEGIN SELECT RAISE(ABORT, 'too large for {table.name}'); END"
+            )

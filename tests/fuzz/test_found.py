@@ -30,7 +30,7 @@ LONG = "9" * 5_000
 
 
 @pytest.fixture
-def plain(sqlite_database, tmp_path) -> Flask:
+def plain(database, tmp_path) -> Flask:
     return small_app(tmp_path / "data")
 
 

@@ -32,7 +32,7 @@ def with_secrets(app, new, also):
     return made
 
 
-def test_an_open_page_can_still_be_sent(sqlite_database, tmp_path):
+def test_an_open_page_can_still_be_sent(database, tmp_path):
     app = small_app(tmp_path / "data")
     page = app.test_client().get("/reset")
     token = re.search(r'name="csrf_token"[^>]* value="([^"]+)"', page.text)[1]
@@ -48,7 +48,7 @@ def test_an_open_page_can_still_be_sent(sqlite_database, tmp_path):
     assert sent(with_secrets(app, NEW, "")) == 400
 
 
-def test_the_self_made_seal_opens_with_the_new_secret(sqlite_database, tmp_path):
+def test_the_self_made_seal_opens_with_the_new_secret(database, tmp_path):
     app = small_app(tmp_path / "data")
     before = app.extensions["rensho-house"].sealer.fingerprint
     with_secrets(app, NEW, SECRET)
@@ -102,7 +102,7 @@ def test_the_purposes_are_those_that_the_rooms_use():
     assert webhooks.box is box
 
 
-def test_the_command_puts_the_old_one_aside(tmp_path, monkeypatch, sqlite_database):
+def test_the_command_puts_the_old_one_aside(tmp_path, monkeypatch, database):
     monkeypatch.delenv("RENSHO_SECRET_KEY", raising=False)
     env = {"RENSHO_DATA": str(tmp_path / "data")}
     old = config.from_environment(env).secret_key

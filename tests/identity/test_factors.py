@@ -258,6 +258,23 @@ def test_a_passkey_alone_is_two_factors(person, database):
     assert "identity:factor:added" in kinds_logged(database)
 
 
+def test_a_passkey_is_the_second_step_after_the_password(person):
+    device = with_passkey(person)
+    asked = identity.sign_in(stranger(5), email=EMAIL, password=PASSWORD)
+    options = db.run(identity.ask_second_passkey, stranger(5), token=asked.token)
+    answer = identity.Answer(passkey=device.signs(options))
+    assert identity.take_second_step(stranger(6), token=asked.token, answer=answer).person_id == person.id
+
+
+def test_a_passkey_gets_another_name(person):
+    def held():
+        return db.read(lambda s, _a: factors.held(s, person.id), stranger()).passkeys[0]
+
+    with_passkey(person)
+    db.run(identity.rename_passkey, may_change(person), passkey_id=held().id, name=" 会社の鍵 ")
+    assert held().name == "会社の鍵"
+
+
 def _other_site(device: Device) -> str:
     device.rp_id = "evil.example"
     return device.signs(sign_in_options())

@@ -20,7 +20,7 @@ EMAIL = "aya@mizuki.example"
 
 
 @pytest.fixture
-def person(sqlite_database):
+def person(database):
     return db.run(
         identity.create_person, system_act(NOW - timedelta(days=3_650)), email=EMAIL, name="水城 彩", language="ja",
         password=PASSWORD,

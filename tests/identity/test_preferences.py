@@ -30,7 +30,7 @@ def make_person(language="ja"):
 
 
 @pytest.fixture
-def person(sqlite_database):
+def person(database):
     return make_person()
 
 
@@ -81,12 +81,12 @@ def test_preferences_are_kept_and_taken_back(database):
         {"appearance": "pink"},
     ],
 )
-def test_a_preference_that_is_none_is_refused(sqlite_database, wrong):
+def test_a_preference_that_is_none_is_refused(database, wrong):
     with pytest.raises(Invalid):
         edit(make_person(), **wrong)
 
 
-def test_only_ones_own_language(sqlite_database):
+def test_only_ones_own_language(database):
     with pytest.raises(Forbidden):
         db.run(identity.choose_language, system_act(NOW), language="ja")
     person = make_person()

@@ -17,7 +17,7 @@ NEW = "seven crows above the harbour"
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     act = system_act(datetime.now(UTC))
     person = db.run(
         identity.create_person,

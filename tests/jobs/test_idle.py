@@ -127,7 +127,7 @@ def test_what_is_not_due_is_asked_again_and_what_is_done_waits_for_the_next_slot
     assert done == [at[1], at[10]]
 
 
-def test_an_idle_worker_asks_seldom_what_is_seldom_due(sqlite_database):
+def test_an_idle_worker_asks_seldom_what_is_seldom_due(database):
     asked = []
 
     def periodic(kind, every):
@@ -142,7 +142,7 @@ def test_an_idle_worker_asks_seldom_what_is_seldom_due(sqlite_database):
     assert Counter(asked) == {"each second": 3, "each hour": 1}
 
 
-def test_each_job_has_its_own_time(sqlite_database):
+def test_each_job_has_its_own_time(database):
     seen = []
 
     def handler(act, payload):
@@ -162,7 +162,7 @@ def test_each_job_has_its_own_time(sqlite_database):
     assert all(later - earlier >= timedelta(seconds=0.2) for earlier, later in pairwise(seen))
 
 
-def test_drain_goes_on_while_periodic_work_says_it_did_something(sqlite_database):
+def test_drain_goes_on_while_periodic_work_says_it_did_something(database):
     left = list(range(3))
     worker = Worker({}, [Periodic("p", timedelta(seconds=1), lambda act, _: left and left.pop() is not None)])
     worker.drain(AT)

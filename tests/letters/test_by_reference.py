@@ -1,9 +1,7 @@
 """A reference is counted up, so anyone can type it: before the letter is published it tells next to nothing."""
 
 import re
-from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 from flask import Flask
@@ -14,16 +12,9 @@ from portal.letters import service
 from tests.conftest import make_act
 from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
 from tests.correspondence.test_web import publish
-from tests.whole.small import small_app
 
 REFERENCE = "ABC-2026-0001"
 BUSINESS = ("Prompt Pictures", "Your video model", "Members who approved", "36", "髙橋", "Takahashi")
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

@@ -7,10 +7,10 @@ from tests.letters.test_superseding import issued
 from tests.letters.world import open_test_house
 
 
-def test_a_letter_takes_five_queries_and_another_file_less_time(sqlite_database, lite, tmp_path, monkeypatch):
+def test_a_letter_takes_five_queries_and_another_file_less_time(database, lite, tmp_path, monkeypatch):
     house, asked, given = open_test_house(tmp_path / "house"), [], []
     data = house.files.get(issued(lite, house, 1).editions[0].file_digest)
-    sa.event.listen(sqlite_database.read, "before_cursor_execute", lambda *call: asked.append(call[2]))
+    sa.event.listen(database.read, "before_cursor_execute", lambda *call: asked.append(call[2]))
     assert checking.check_upload(data, house=house).genuine
     assert 0 < sum(one.startswith("SELECT") for one in asked) <= 5
 

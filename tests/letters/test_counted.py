@@ -57,9 +57,7 @@ def test_conditions_with_their_parts():
     assert all(set(one["sentence"]) == {"en", "ja"} for one in found)
 
 
-def test_a_correction_during_the_vote_is_on_record_and_on_the_certificate(
-    sqlite_database, stage_of, tmp_path
-):
+def test_a_correction_during_the_vote_is_on_record_and_on_the_certificate(database, stage_of, tmp_path):
     """Approvals of before name another digest than the letter's: the record says why they count."""
     lite = stage_of()
     lite.open("1/3")
@@ -97,7 +95,7 @@ def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stag
 
 
 def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how(
-    sqlite_database, stage_of, tmp_path
+    database, stage_of, tmp_path
 ):
     stage = stage_of(5, officers=1)
     stage.open("1/5")

@@ -25,7 +25,7 @@ def house(tmp_path):
 
 
 @pytest.fixture
-def lite(sqlite_database, stage_of):
+def lite(database, stage_of):
     return stage_of()
 
 

@@ -1,12 +1,9 @@
 """Logo, seal and pictures of exhibits: given on a page, printed in the letter, found again by whoever checks it."""
 
 import io
-from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
-from flask import Flask
 
 from portal import db
 from portal.evidence import service as evidence
@@ -22,17 +19,11 @@ from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter
 from tests.letters.seal_examples import AT, LOG, entry_about, proof_about, sealer
 from tests.paper.test_reducing import picture
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import set_stage
 
 LOGO = drawing(picture(colour="navy"), (100, 100))
 STILL = photograph(picture(colour="orange"), (100, 100))
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def illustrated():

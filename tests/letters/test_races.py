@@ -10,6 +10,7 @@ import random
 import threading
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from unittest.mock import patch
 
 import pytest
 import sqlalchemy as sa
@@ -69,8 +70,8 @@ class Meeting:
         self.barrier = threading.Barrier(self.parties)
         self.mine = threading.local()
 
-    def wait(self, session, _context=None, _instances=None):
-        writing = [*session.new, *session.dirty]
+    def wait(self, session, _context=None, past_the_orm=None):
+        writing = [*session.new, *session.dirty, *(past_the_orm or ())]
         if session.info.get("met") or not writing:
             return
         if self.before is not None and not any(isinstance(row, self.before) for row in writing):
@@ -88,9 +89,14 @@ class Meeting:
 
     @contextmanager
     def held(self):
+        def bulk_insert(session, table, rows, real=db.bulk_insert):
+            self.wait(session, past_the_orm=[table])
+            return real(session, table, rows)
+
         event.listen(Session, "before_flush", self.wait)
         try:
-            yield self
+            with patch.object(db, "bulk_insert", bulk_insert):
+                yield self
         finally:
             event.remove(Session, "before_flush", self.wait)
 

@@ -54,8 +54,8 @@ def test_verdict_and_log_name_the_later_letter(database, stage_of, tmp_path):
     assert second.reference.encode() in entry.data
 
 
-def test_staff_choose_it_on_the_page(tmp_path, sqlite_template, stage_of):
-    with small_app(tmp_path, sqlite_template) as app:
+def test_staff_choose_it_on_the_page(tmp_path, database, stage_of):
+    with small_app(tmp_path, database) as app:
         stage = stage_of()
         first, second = two_letters(stage, app.extensions["rensho-house"])
         staff, page = client_of(app, stage.staff), f"/issues/{first.id}"

@@ -107,9 +107,9 @@ def test_who_is_not_behind_the_letter_has_nothing_to_withdraw(stage, house):
         stage.withdraw(0, at=LATER)
 
 
-def test_pages_and_programs_say_it(tmp_path, sqlite_template, stage_of):
+def test_pages_and_programs_say_it(tmp_path, database, stage_of):
     """Who agreed to be named in public is named to everybody; of the others only how many they are."""
-    with small_app(tmp_path, sqlite_template) as app:
+    with small_app(tmp_path, database) as app:
         house, stage = app.extensions["rensho-house"], stage_of(5, officers=1)
         issue = numbered(stage, house)
         issuing.seal(stage.staff, issue_id=issue.id, house=house)

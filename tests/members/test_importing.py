@@ -36,7 +36,7 @@ def test_only_what_the_file_says_changes(database):
     assert [one.outcome for one in plan(exported).lines] == ["same"] * 4
 
 
-def test_nothing_is_overwritten_unseen(sqlite_database):
+def test_nothing_is_overwritten_unseen(database):
     take(THERE)
     mine, theirs = (f"code,name,category\na,{name},film\n" for name in ("Mine", "Theirs"))
     seen = plan(mine).digest
@@ -54,7 +54,7 @@ def test_nothing_is_overwritten_unseen(sqlite_database):
         (f"z,Zao,{'x' * 65},", "line 2, column category"),
     ],
 )
-def test_what_the_registry_cannot_take_is_said_with_its_line(sqlite_database, rows, where):
+def test_what_the_registry_cannot_take_is_said_with_its_line(database, rows, where):
     take(THERE)
     text = f"code,name,category,corporate number\n{rows}\n"
     with pytest.raises(Invalid) as refusal:

@@ -19,7 +19,7 @@ CSV = "slug,name_en,name_ja,name_kana,category,country,contact_email,works\nkumo
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     act = system_act(NOW)
     app = small_app(tmp_path)
     db.run(members.set_association, act, **ASSOCIATION)

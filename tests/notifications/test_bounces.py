@@ -158,12 +158,12 @@ def test_a_refused_recipient_fails_at_once_and_tells_nothing(database, inbox, sm
     assert "abc123" not in row.last_error
 
 
-def test_the_command(sqlite_database, tmp_path):
+def test_the_command(database, tmp_path):
     from tests.identity.pages import small_app
 
     app = small_app(tmp_path / "data")
     row = sent()
-    db.use(sqlite_database)
+    db.use(database)
     from portal import cli
 
     original, cli._require_database = cli._require_database, lambda: None

@@ -105,7 +105,7 @@ def test_japanese_text_comes_back_exactly(database, inbox):
 
 @pytest.mark.parametrize("sign", ["\n", "\r", "\r\n", "\u2028", "\x0b", "\x85"])
 @pytest.mark.asvs("1.3.11")
-def test_a_line_break_in_a_name_makes_no_header(sqlite_database, inbox, sign):
+def test_a_line_break_in_a_name_makes_no_header(database, inbox, sign):
     names = {"en": f"Evil Inc.{sign}Bcc: everybody@victim.example"}
     add(context={**CONTEXT, "member_names": names})
     deliver_due(AT)
@@ -212,7 +212,7 @@ def smtp():
     controller.stop()
 
 
-def test_smtp_takes_a_message(sqlite_database, inbox, smtp):
+def test_smtp_takes_a_message(database, inbox, smtp):
     use(SmtpMailer(smtp.url))
     add()
     add("2", to="山@例え.example")
@@ -224,7 +224,7 @@ def test_smtp_takes_a_message(sqlite_database, inbox, smtp):
 
 
 @pytest.mark.parametrize(("answer", "state"), [("550 no such user", "failed"), ("450 try later", "queued")])
-def test_smtp_refusals_are_final_or_passing(sqlite_database, inbox, smtp, answer, state):
+def test_smtp_refusals_are_final_or_passing(database, inbox, smtp, answer, state):
     smtp.refuse = answer
     use(SmtpMailer(smtp.url))
     add()
@@ -234,7 +234,7 @@ def test_smtp_refusals_are_final_or_passing(sqlite_database, inbox, smtp, answer
     assert (row.secret is None) == (state == "failed")
 
 
-def test_no_password_goes_out_in_the_clear(sqlite_database, inbox, smtp):
+def test_no_password_goes_out_in_the_clear(database, inbox, smtp):
     use(SmtpMailer(smtp.url.replace("smtp://", "smtp://user:pass@")))
     add()
     assert deliver_due(AT) == 0
@@ -263,7 +263,7 @@ def test_no_message_goes_out_in_the_clear_but_on_this_machine():
 
 
 @pytest.mark.asvs("16.5.2")
-def test_a_port_where_nobody_listens_is_passing_trouble(sqlite_database, inbox):
+def test_a_port_where_nobody_listens_is_passing_trouble(database, inbox):
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]

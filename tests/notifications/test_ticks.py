@@ -39,9 +39,7 @@ def test_one_message_that_is_not_taken_now_does_not_end_the_tick(database, inbox
 @pytest.mark.parametrize(
     ("seconds_each", "handed_over"), [(3, 2), (0.1, delivery.BATCH), (0.015, 27), (0, 30)]
 )
-def test_a_tick_ends_by_how_long_messages_take(
-    sqlite_database, inbox, monkeypatch, seconds_each, handed_over
-):
+def test_a_tick_ends_by_how_long_messages_take(database, inbox, monkeypatch, seconds_each, handed_over):
     backend = use(Backend())
     monkeypatch.setattr(delivery, "time", SimpleNamespace(monotonic=lambda: seconds_each * len(backend.sent)))
     some(30)
@@ -58,7 +56,7 @@ def test_times_are_those_of_the_clock(database, inbox):
 
 
 @pytest.mark.parametrize(("answer", "stops"), [("450 try later", False), ("421 closing", True)])
-def test_which_answers_of_a_server_end_the_tick(sqlite_database, inbox, smtp, answer, stops):  # noqa: F811
+def test_which_answers_of_a_server_end_the_tick(database, inbox, smtp, answer, stops):  # noqa: F811
     smtp.refuse = answer
     use(SmtpMailer(smtp.url))
     some(2)
@@ -66,7 +64,7 @@ def test_which_answers_of_a_server_end_the_tick(sqlite_database, inbox, smtp, an
     assert [row.attempts for row in rows()] == ([1, 0] if stops else [1, 1])
 
 
-def test_a_greeting_that_refuses_us_does_not_lose_the_message(sqlite_database, inbox):
+def test_a_greeting_that_refuses_us_does_not_lose_the_message(database, inbox):
     import socket
     import threading
 

@@ -15,7 +15,7 @@ NOW = datetime.now(UTC)
 
 
 @pytest.fixture
-def send(sqlite_database):
+def send(database):
     def send(app, **more):
         context = {"name": "水城 彩", "member_names": None, "association_names": {"en": "Fictional Content Alliance"}, "contact": "", "invited_by": "", "expires_at": NOW.isoformat()}  # fmt: skip
         db.run(
@@ -53,7 +53,7 @@ def test_the_inbox_shows_what_was_sent(send, tmp_path):
     ],
 )
 @pytest.mark.asvs("13.4.5")
-def test_there_is_no_inbox_anywhere_else(sqlite_database, tmp_path, changes):
+def test_there_is_no_inbox_anywhere_else(database, tmp_path, changes):
     app = small_app(tmp_path, **changes)
     client, address = app.test_client(), app.extensions["rensho-settings"].base_url
     assert client.get("/sign-in", base_url=address).status_code == 200
@@ -66,7 +66,7 @@ def test_there_is_no_inbox_anywhere_else(sqlite_database, tmp_path, changes):
     [("127.0.0.1", 200), ("127.9.9.9", 200), ("::1", 200), ("::ffff:127.0.0.1", 200), ("192.0.2.7", 404),
      ("2001:db8::7", 404), ("::ffff:192.0.2.7", 404), ("", 404), ("unix:", 404)],
 )  # fmt: skip
-def test_the_inbox_answers_its_own_machine_only(sqlite_database, tmp_path, caller, status):
+def test_the_inbox_answers_its_own_machine_only(database, tmp_path, caller, status):
     client = small_app(tmp_path).test_client()
     assert client.get("/inbox", environ_base={"REMOTE_ADDR": caller}).status_code == status
 

@@ -28,7 +28,7 @@ def world(database, server, setup, monkeypatch) -> World:
 
 
 @pytest.fixture
-def lone_world(sqlite_database, server, setup, monkeypatch) -> World:
+def lone_world(database, server, setup, monkeypatch) -> World:
     """The same on SQLite alone: for what is refused before the database has a say."""
     monkeypatch.setattr(oidc_provider, "SECONDS", 0.5)
     return World(server, setup).fill()

@@ -23,7 +23,7 @@ PASSWORD = "four ginkgo leaves on my desk"
 
 
 @pytest.fixture
-def world(sqlite_database, server, setup, tmp_path) -> World:
+def world(database, server, setup, tmp_path) -> World:
     app = small_app(tmp_path, base_url="http://localhost:8000")
     ask_for_proofs(app)
     settings = app.extensions["rensho-settings"]

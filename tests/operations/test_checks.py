@@ -101,8 +101,8 @@ def test_a_log_that_is_behind_what_was_signed(house, database):
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
-    set_migration(sqlite_database, db.migrating._head())
+def app(database, tmp_path):
+    set_migration(database, db.migrating._head())
     return small_app(tmp_path / "data", base_url="https://portal.alliance.example")
 
 

@@ -46,7 +46,7 @@ def written(monkeypatch, tmp_path):
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     person(EMAIL, "水城 彩")
     made = small_app(tmp_path, trusted_proxies=1)
     made.testing = False  # errors are answered and logged, as for real
@@ -120,7 +120,7 @@ def test_nothing_private_is_written(app, written, form, monkeypatch):
     assert [kind for kind, one in PLANTED.items() if one.casefold() in rest or escaped[kind] in rest] == []
 
 
-def test_an_id_is_taken_from_a_proxy_only_and_only_if_it_is_one(sqlite_database, tmp_path):
+def test_an_id_is_taken_from_a_proxy_only_and_only_if_it_is_one(database, tmp_path):
     alone = small_app(tmp_path / "alone").test_client()
     behind = small_app(tmp_path / "behind", trusted_proxies=1).test_client()
     given = "0190A5C2-6E1D-7B3A-8F00-1234567890AB"
@@ -138,7 +138,7 @@ def test_an_id_is_taken_from_a_proxy_only_and_only_if_it_is_one(sqlite_database,
         assert answered(behind, text) != text
 
 
-def test_what_a_message_came_of_is_kept_for_those_queued_before(sqlite_database):
+def test_what_a_message_came_of_is_kept_for_those_queued_before(database):
     assert Message.__table__.c.request_id.nullable  # old programs run on the new tables
 
 

@@ -55,7 +55,7 @@ def value(found: dict[str, float], name: str, **labels: str) -> float:
 
 
 @pytest.mark.parametrize("shown", [None, "Bearer ", f"Bearer {TOKEN}x", f"Basic {TOKEN}", "Bearer é", TOKEN])
-def test_strangers_are_told_nothing(sqlite_database, tmp_path, shown):
+def test_strangers_are_told_nothing(database, tmp_path, shown):
     headers = {"Authorization": shown} if shown else {}
     with_one = (
         small_app(tmp_path / "with", metrics_token=TOKEN).test_client().get("/metrics", headers=headers)

@@ -36,7 +36,7 @@ NEW = [
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path, monkeypatch):
+def app(database, tmp_path, monkeypatch):
     monkeypatch.setattr(config, "MEMORY", tmp_path)
     yield small_app(tmp_path / "data", metrics_token=METRICS)
     db.watch(None)

@@ -29,6 +29,6 @@ def stage(database, stage_of):
 
 
 @pytest.fixture
-def lite(sqlite_database, stage_of):
+def lite(database, stage_of):
     """The same, on SQLite only: for rules that no database decides."""
     return stage_of()

@@ -6,13 +6,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from portal import config, db
-from portal.app import create_app
+from portal import db
 from portal.drafting import service as drafting
 from portal.kernel.act import Role
 from portal.signoffs import service as signoffs
 from portal.works import service as works
-from tests.signed_in import ask_for_proofs, client_for, vouch, with_an_app
+from tests.identity.pages import small_app
+from tests.signed_in import ask_for_proofs, client_for, with_an_app
 from tests.signoffs.stage import DUE, EXAMPLE, LATER
 from tests.whole.proof import ProofingClient
 
@@ -51,19 +51,10 @@ class Site:
 
 
 @pytest.fixture
-def site(tmp_path, sqlite_template, stage_of):
-    data = tmp_path / "data"
-    data.mkdir()
-    (data / "rensho.db").write_bytes(sqlite_template.read_bytes())
-    settings = config.from_environment({"RENSHO_DATA": str(data), "RENSHO_SECRET_KEY": "x" * 40})
-    app = create_app(settings)
-    app.testing = True
+def site(tmp_path, database, stage_of):
+    app = small_app(tmp_path / "data")
     app.test_client_class = ProofingClient
-    vouch(app)
-    at = datetime.now(UTC)
-    yield Site(app, stage_of(3, at=at))
-    db.current().dispose()
-    db.use(None)
+    return Site(app, stage_of(3, at=datetime.now(UTC)))
 
 
 SIGN = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}

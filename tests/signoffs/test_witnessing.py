@@ -11,8 +11,8 @@ from portal.signoffs.receipts import LOGGED
 from tests.whole.small import small_app
 
 
-def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, sqlite_template, stage_of):
-    with small_app(tmp_path, sqlite_template) as app:
+def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, database, stage_of):
+    with small_app(tmp_path, database) as app:
         key, stage = app.extensions["rensho-log-key"], stage_of()
         stage.open()
         db.run(log.sign_checkpoint, stage.staff, key=key)  # too early for the sign-off

@@ -3,7 +3,6 @@
 import gzip
 import re
 import tomllib
-from collections.abc import Iterator
 from hashlib import sha256
 from pathlib import Path
 
@@ -12,15 +11,8 @@ from flask import Flask
 from flask.testing import FlaskClient
 
 from portal.web import assets
-from tests.whole.small import small_app
 
 STATIC = Path(__file__).resolve().parents[2] / "static"
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.mark.parametrize("kind", ["css", "js"])

@@ -3,9 +3,7 @@
 import io
 import re
 import threading
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta, timezone
-from pathlib import Path
 
 import pytest
 from flask import Flask
@@ -24,21 +22,15 @@ from tests.correspondence.conftest import fill
 from tests.identity.pages import Page
 from tests.identity.pages import small_app as plain_app
 from tests.signed_in import ask_for_proofs, with_an_app
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import set_stage
 
 HUGE = str(10**30)
 
 
 @pytest.fixture
-def plain(sqlite_database, tmp_path) -> Flask:
+def plain(database, tmp_path) -> Flask:
     return plain_app(tmp_path / "data")
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def test_a_busy_database_is_said_in_a_sentence(plain, monkeypatch):
@@ -74,7 +66,7 @@ def test_a_laptops_portal_answers_to_its_own_names_only(plain, host, status):
     assert ("reached at http://localhost:8000 only" in answer.text) == (status == 400)
 
 
-def test_a_public_portal_answers_to_the_name_of_its_address(sqlite_database, tmp_path):
+def test_a_public_portal_answers_to_the_name_of_its_address(database, tmp_path):
     client = plain_app(tmp_path, base_url="https://portal.alliance.example").test_client()
     assert client.get("/sign-in", headers={"Host": "portal.alliance.example"}).status_code == 200
     assert client.get("/sign-in", headers={"Host": "localhost"}).status_code == 400

@@ -11,7 +11,7 @@ LOGGER = "portal.security"
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     return small_app(tmp_path / "data")
 
 

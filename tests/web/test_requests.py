@@ -41,7 +41,7 @@ def test_control_characters_stop_at_the_door():
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     app = small_app(tmp_path / "data")
 
     def refuse() -> str:

@@ -31,7 +31,7 @@ def seat_at(person, member, *roles):
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     app = small_app(tmp_path)
     system(members.set_association, **ASSOCIATION)
     return app

@@ -1,14 +1,12 @@
 """Lists that sort, filter, page and are chosen from: what an address may ask, and how the pages answer."""
 
 import re
-from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -23,7 +21,7 @@ from portal.works.rows import Kind, WorkRow
 from tests.conftest import make_act
 from tests.whole.proof import page, text_of
 from tests.whole.rows import insert
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 from tests.works.lists import set_stage
 
 SPEC = Spec(
@@ -116,12 +114,6 @@ def test_a_list_that_is_sorted_by_no_column_of_its_own_is_a_mistake():
 
 
 # --- pages ----------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

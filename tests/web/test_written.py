@@ -9,7 +9,7 @@ from tests.identity.pages import small_app
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def app(database, tmp_path):
     return small_app(tmp_path)
 
 

@@ -22,21 +22,19 @@ from tests.whole.rows import insert
 
 
 @contextmanager
-def small_app(folder: Path, template: Path, **settings) -> Iterator[Flask]:
-    """An application whose database (a copy of *template*) is in use; every page it gives is proofed."""
-    shutil.copyfile(template, folder / "rensho.db")
-    app = create_app(
-        Settings(
-            data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40, **settings
-        )
-    )
+def small_app(folder: Path, on: db.Database | Path, **settings) -> Iterator[Flask]:
+    """An application *on* a database, or on a copy of an SQLite file, which is in use; every page is proofed."""
+    if isinstance(on, Path):
+        on = db.Database(f"sqlite:///{shutil.copyfile(on, folder / 'rensho.db')}")
+    app = create_app(Settings(data_dir=folder, database_url=on.url, secret_key="s" * 40, **settings))
     app.testing = True
     app.test_client_class = ProofingClient
     vouch(app)
-    database = db.current()
+    db.current().dispose()
+    db.use(on)
     yield app
     db.use(None)
-    database.dispose()
+    on.dispose()
 
 
 def seated(app: Flask, act: Act) -> ProofingClient:

@@ -3,15 +3,12 @@
 import json
 import re
 from collections import Counter
-from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta
 from fractions import Fraction
-from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask
 
 from portal import db
 from portal.kernel.errors import Conflict, Invalid, NotFound, Stale
@@ -23,7 +20,7 @@ from portal.works.submissions import key_hash
 from portal.works.tables import read
 from tests.signoffs.test_race import at_once
 from tests.whole.rows import insert
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 
 from .lists import AT, MIST, ROCKET, Stage, set_stage
 
@@ -34,7 +31,7 @@ def stage(database) -> Stage:
 
 
 @pytest.fixture
-def lite(sqlite_database) -> Stage:
+def lite(database) -> Stage:
     return set_stage()
 
 
@@ -455,12 +452,6 @@ def test_whoever_can_answer_is_told_once_and_not_of_whom(stage):
 
 
 # --- the pages ------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 CANARY = replace(

@@ -1,14 +1,11 @@
 """Works that may stand twice in a list: shown side by side, made one, or kept as two; undone like other changes."""
 
 import re
-from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 from fractions import Fraction
-from pathlib import Path
 
 import pytest
-from flask import Flask
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -20,7 +17,7 @@ from portal.works.identifiers import check
 from portal.works.rows import CoOwner, Kind, Listing, OtherTitle, Right, Role, WorkRow
 from portal.works.uniting import united
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 
 from .lists import MIST, ROCKET, Stage, set_stage
 
@@ -36,14 +33,8 @@ def stage(database) -> Stage:
 
 
 @pytest.fixture
-def lite(sqlite_database) -> Stage:
+def lite(database) -> Stage:
     return set_stage()
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def found(stage, act=None):

@@ -4,13 +4,10 @@ import csv
 import io
 import json
 import zipfile
-from collections.abc import Iterator
-from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -21,7 +18,7 @@ from portal.works import exports, tdmrep
 from portal.works.checking import Works
 from portal.works.rows import CoOwner, Kind, OtherTitle, WorkRow, from_json
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 
 from .lists import MIST, ROCKET, Stage, set_stage
 
@@ -217,12 +214,6 @@ def test_nobody_takes_along_what_is_not_theirs(database):
 
 
 # --- pages ----------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def test_the_page_offers_every_format_and_says_what_is_left_out(app):

@@ -18,10 +18,8 @@ ISBN = check("isbn", "9784088725093")
 SHORT_ISAN, WIKIDATA = check("isan", "0000-0001-8CFA-0000"), check("wikidata", "Q42")
 
 
-def test_a_page_says_what_is_known_of_a_number_and_leads_outwards_without_a_trace(
-    tmp_path: Path, sqlite_template: Path
-):
-    with small_app(tmp_path, sqlite_template) as app:
+def test_a_page_says_what_is_known_of_a_number_and_leads_outwards_without_a_trace(tmp_path: Path, database):
+    with small_app(tmp_path, database) as app:
         stage = set_stage()
         stage.fill(stage.one, WorkRow("霧の灯台守", identifiers=(ISBN, SHORT_ISAN, WIKIDATA)))
         answer = seated(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works")

@@ -1,11 +1,8 @@
 """Readings are suggested where they are missing, and never put over one that was typed."""
 
-from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
-from flask import Flask
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -15,7 +12,7 @@ from portal.works import readings, unread
 from portal.works import service as works
 from portal.works.rows import Kind, WorkRow
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 
 from .lists import MIST, ROCKET, Stage, set_stage
 
@@ -126,12 +123,6 @@ def test_a_draft_is_its_member_s_own(database):
 
 
 # --- pages ----------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 def test_fifty_at_a_time(app):

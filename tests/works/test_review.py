@@ -41,7 +41,7 @@ def stage(database) -> Stage:
 
 
 @pytest.fixture
-def lite(sqlite_database) -> Stage:
+def lite(database) -> Stage:
     return set_stage()
 
 

@@ -14,16 +14,10 @@ from portal.works.columns import Column
 from portal.works.rows import Kind, WorkRow
 from portal.works.tables import How, Wanted, read
 from tests.whole.proof import page, text_of
-from tests.whole.small import seated, small_app, submit
+from tests.whole.small import seated, submit
 
 from .lists import Stage, set_stage
 from .workbooks import workbook
-
-
-@pytest.fixture
-def app(tmp_path, sqlite_template):
-    with small_app(tmp_path, sqlite_template) as made:
-        yield made
 
 
 @pytest.fixture

@@ -23,6 +23,8 @@ from tests.signoffs.histories.ground import make_world
 from tests.signoffs.histories.machine import Histories
 from tests.signoffs.histories.vote import Said
 
+pytestmark = pytest.mark.undisturbed  # each history is one transaction, which a failure would end
+
 A_SEED = 9
 """Histories from one seed. With ten or more Hypothesis begins with short ones, and later varies what it has."""
 SOAK = bool(os.environ.get("RENSHO_SOAK"))
