@@ -34,7 +34,10 @@ class _Parser(FormDataParser):
     ) -> Any:
         """The stream, the fields and the files. Raises `RequestEntityTooLarge`, `BadRequest`."""
         if mimetype != _ENCODED:
-            return super().parse(stream, mimetype, content_length, options)
+            rest, form, files = super().parse(stream, mimetype, content_length, options)
+            if not all(isinstance(name, str) for name in (*form, *files)):  # RFC 7578 §4.2: each part has one
+                raise BadRequest
+            return rest, form, files
         most = self.max_form_memory_size
         if most is not None and (content_length or 0) > 3 * most:  # each byte may be written as three
             raise RequestEntityTooLarge

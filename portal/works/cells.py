@@ -217,7 +217,7 @@ _PERCENT = re.compile(r"([0-9]{1,3}(?:\.[0-9]{1,6})?|\.[0-9]{1,6})\s*(%?)")
 
 def share(given: str) -> Fraction | None:
     """A share of a right, as a part of 1: ``50%``, ``50``, ``1/3``, and ``0.5`` as spreadsheets keep 50 %."""
-    if not given:
+    if not given.strip():
         return None
     normal = unicodedata.normalize("NFKC", given).strip().removesuffix("パーセント").strip()
     found = None

@@ -19,6 +19,7 @@ from portal.kernel.errors import Invalid
 from portal.signoffs.opening_forms import _parsed
 from portal.signoffs.rules import parse_rule
 from portal.web.requests import current_act, name_sent
+from portal.works import cells
 from tests.faults.clients import APPROVE, hidden_fields
 from tests.identity.pages import small_app
 from tests.signoffs.conftest import stage_of  # noqa: F401 - a fixture
@@ -152,3 +153,15 @@ def test_an_error_after_the_act_does_not_deny_the_act(plain, acts, said):
     breaks.access, plain.testing = "public", False
     plain.add_url_rule("/breaks", view_func=breaks)
     assert said in plain.test_client().get("/breaks").text
+
+
+def test_blanks_are_no_share_and_no_territory():
+    assert cells.share(" \u3000") is None
+    assert cells.territories(" \u3000") == cells.territories("")
+
+
+@pytest.mark.parametrize("more", ["", '; filename="a.txt"'])
+def test_a_part_of_a_form_without_a_name(plain, more):
+    body = f"--x\r\nContent-Disposition: form-data{more}\r\n\r\nsomething\r\n--x--\r\n"
+    answer = plain.test_client().post("/sign-in", data=body, content_type="multipart/form-data; boundary=x")
+    assert answer.status_code == 400
