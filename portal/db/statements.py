@@ -75,7 +75,8 @@ def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
         )
 
     def afresh(session: Session, *given: Any) -> Sequence[Any]:
-        values, places = dict(zip(names, given, strict=True)), list[str | tuple[str, ...]](names)
+        values = dict(zip(names, given, strict=True))
+        places: list[str | tuple[str, ...]] = [*names]
         for number, one in enumerate(given):
             if isinstance(one, tuple):
                 if len(one) > _FEW:
@@ -89,7 +90,8 @@ def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     def ask(session: Session, *given: Any) -> Sequence[Any]:
         if () in given:
             return ()
-        return (afresh if any(isinstance(one, datetime) for one in given) else remembered)(session, *given)
+        lasts = isinstance(session, Reading) and not any(isinstance(one, datetime) for one in given)
+        return (remembered if lasts else afresh)(session, *given)
 
     return ask
 

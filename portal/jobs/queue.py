@@ -91,7 +91,12 @@ def _due(at: datetime, kinds: Collection[str]) -> sa.ColumnElement[bool]:
 
 def is_waiting(session: Session, act: Act, *, kinds: Collection[str]) -> bool:
     """Whether `claim` would find something: a look that an idle worker can afford at any time."""
-    return session.scalar(sa.select(Job.id).where(_due(act.at, kinds)).limit(1)) is not None
+    return bool(_waiting(session, act.at, tuple(kinds)))
+
+
+@db.prepared
+def _waiting(at: datetime, kinds: tuple[str, ...]) -> sa.Executable:
+    return sa.select(Job.id).where(_due(at, kinds)).limit(1)
 
 
 def claim(

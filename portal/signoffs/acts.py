@@ -288,9 +288,9 @@ def placed_by(session: Session, line: RollEntry, key: str) -> ReceiptView | None
 
 @db.prepared
 def _of_form(round_id: str, member_id: str, key: str) -> sa.Select[Signoff]:
-    return sa.select(Signoff).where(
-        Signoff.round_id == round_id, Signoff.member_id == member_id, Signoff.key == key
-    )
+    """A range in order, not "=": on a new table PostgreSQL would as soon take the index of the sequence."""
+    own = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
+    return own.where(Signoff.key.between(key, key)).order_by(Signoff.key).limit(1)
 
 
 @db.prepared
@@ -389,11 +389,15 @@ def receipt_of(session: Session, row: Signoff, view: RoundView | None = None) ->
     if "subject" not in about:  # the first acts had only the letter's identifier
         text = counting.text_of(session, view.letter_id, row.act["shown"]["revision"])
         about = {"subject": text.subject, "revision": text.number}
-    document = receipts.receipt(
-        row.act,
-        subject=about["subject"],
-        revision_number=about["revision"],
-        consent_texts=view.consent_texts,
-        frame=kept(view.frame),
-    )
+    done = row.act
+
+    def document() -> dict[str, Any]:
+        return receipts.receipt(
+            done,
+            subject=about["subject"],
+            revision_number=about["revision"],
+            consent_texts=view.consent_texts,
+            frame=kept(view.frame),
+        )
+
     return ReceiptView(counting.signoff_views(session, [row])[0], document)

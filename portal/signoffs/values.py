@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from datetime import datetime
+from functools import cached_property
 from typing import Any, Final
 
 from portal.drafting.document import Document
@@ -241,7 +242,12 @@ class ReceiptView:
     """What a member gets for its act: the receipt's JSON, and the act's digest as logged."""
 
     signoff: SignoffView
-    document: Mapping[str, Any]
+    write: Callable[[], Mapping[str, Any]] = field(compare=False, repr=False)
+
+    @cached_property
+    def document(self) -> Mapping[str, Any]:
+        """Written when it is asked for, not under the locks of the act: it digests a part of every member."""
+        return self.write()
 
     @property
     def digest(self) -> str:
