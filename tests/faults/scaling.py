@@ -1,6 +1,6 @@
 """What many associations would need: the tables of docs/scaling.md, from measured costs and one's own assumptions.
 
-``python -m tests.faults.scaling --core-speed 5 --machine 8`` works them out for other processors and prices.
+``python -m tests.faults.scaling --core-speed 2 --machine 8`` works them out for other processors and prices.
 """
 
 import argparse
@@ -16,12 +16,12 @@ SIZES = (10, 100, 1_000)
 class Costs:
     """Processor seconds of the measured core, and bytes in the database: ``python -m tests.faults.costs``."""
 
-    page: float = 0.118
-    signoff: float = 0.059
-    message: float = 0.020
-    work: float = 0.000_14
-    letter: float = 2.9
-    signoff_bytes: int = 6_300
+    page: float = 0.017
+    signoff: float = 0.011
+    message: float = 0.004
+    work: float = 0.000_08
+    letter: float = 0.65
+    signoff_bytes: int = 6_600
     message_bytes: int = 1_400
     work_bytes: int = 1_380
     letter_bytes: int = 142_000
