@@ -270,21 +270,22 @@ def make_worker(house: House) -> Worker:
     """The worker that does everything, one after the other."""
     handlers, schedule = _prompt_work(house)
     handlers |= _long_work(house) | _webhook_work(house)
-    return Worker(handlers, [*schedule, *_unhurried(house)], endless=_ENDLESS)
+    return Worker(handlers, [_mail(), *schedule, *_unhurried(house)], endless=_ENDLESS)
 
 
-def make_workers(house: House) -> tuple[Worker, Worker, Worker]:
-    """Three workers, each for a thread of its own, that do everything between them.
+def make_workers(house: House) -> tuple[Worker, ...]:
+    """Four workers, each for a thread of its own, that do everything between them.
 
     One is for what somebody waits for and is soon done; one for what takes long, so that a large
-    file that is read holds up no message, no sealing and no checkpoint; one for webhooks, whose
-    receivers may keep it waiting.
+    file that is read holds up no message, no sealing and no checkpoint; one for webhooks and one for
+    mail, whose receivers may keep them waiting.
     """
     handlers, schedule = _prompt_work(house)
     return (
         Worker(handlers, schedule, endless=_ENDLESS),
         Worker(_long_work(house), _unhurried(house), endless=_ENDLESS),
         Worker(_webhook_work(house)),
+        Worker({}, [_mail()]),
     )
 
 
@@ -318,9 +319,6 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
     def queue_webhooks(act: Act, _payload: Mapping[str, Any]) -> None:
         db.run(calling.queue_calls, act)
 
-    def deliver(act: Act, _payload: Mapping[str, Any]) -> bool:
-        return delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC)) > 0
-
     second = timedelta(seconds=1)
     handlers: dict[str, Handler] = {
         "letters.seal": seal,
@@ -328,7 +326,6 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
         identity.RESET_JOB: identity.mail_link,
     }
     return handlers, [
-        Periodic("notifications.deliver", second, deliver, partial(db.read, delivery.is_waiting)),
         Periodic("audit.checkpoint", second, checkpoint, partial(db.read, unsigned)),
         Periodic("api.webhooks", 2 * second, queue_webhooks, partial(db.read, calling.is_behind)),
         Periodic("members.warn", timedelta(hours=1), warn_of_ends, partial(db.read, members.is_ending)),
@@ -336,6 +333,14 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
             "signoffs.close", 30 * second, close_rounds, lambda act: bool(db.read(rounds.due_rounds, act))
         ),
     ]
+
+
+def _mail() -> Periodic:
+    def deliver(act: Act, _payload: Mapping[str, Any]) -> bool:
+        return delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC)) > 0
+
+    is_waiting = partial(db.read, delivery.is_waiting)
+    return Periodic("notifications.deliver", timedelta(seconds=1), deliver, is_waiting)
 
 
 def _webhook_work(house: House) -> dict[str, Handler]:

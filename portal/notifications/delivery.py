@@ -12,7 +12,7 @@ import smtplib
 import ssl
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from email.headerregistry import Address
@@ -46,14 +46,14 @@ __all__ = [
 
 log = logging.getLogger(__name__)
 
-LEASE: Final = timedelta(minutes=2)
-"""Longer than one attempt can take (connecting and each answer have 10 s)."""
+LEASE: Final = timedelta(minutes=4)
+"""Longer than one attempt takes within the time-outs of `SmtpMailer`."""
 ATTEMPTS: Final = 12
 """After about 2 hours of trying a message has failed."""
 BATCH: Final = 20
 """Messages that one call of `deliver_due` hands over in any case, unless they take `SECONDS`."""
 SLICE: Final = 0.4
-"""Seconds for which it goes on beyond those. It is called every second, and the worker has other work too."""
+"""Seconds for which it goes on beyond those. It is called every second, and leaves the rest to people."""
 SECONDS: Final = 5.0
 """After these it begins no message at all."""
 TEMPLATES: Final = ROOT / "templates" / "mail"
@@ -177,6 +177,10 @@ class SmtpMailer:
 
     url: str
     timeout: float = 10.0
+    """Seconds for connecting, and for each answer until the server has let us in."""
+    taking: float = 45.0
+    """Seconds for each answer about the message. A server may have it and scan it before it says so: who
+    gives up then sends it twice (RFC 5321 §4.5.3.2.6)."""
 
     def send(self, name: str, message: EmailMessage) -> None:  # noqa: ARG002 - the server has no names
         """Send one message.
@@ -185,6 +189,8 @@ class SmtpMailer:
         the server cannot be reached or takes nothing from us, whichever message it were.
         """
         with self._connected() as server, _smtp_errors():
+            assert server.sock is not None
+            server.sock.settimeout(self.taking)
             server.send_message(message)
 
     @cached_property
@@ -199,8 +205,14 @@ class SmtpMailer:
         except smtplib.SMTPException as error:
             # Even a final answer (“554 no service here”) is about us, not about the message.
             raise OSError(f"the mail server cannot be used: {error}") from error
-        with server:
-            yield server
+        with closing(server):
+            try:
+                yield server
+            finally:
+                if server.sock is not None:
+                    with suppress(OSError):  # how it says goodbye changes nothing about the message
+                        server.sock.settimeout(1)
+                        server.quit()
 
     def _connect(self) -> smtplib.SMTP:
         url = urlsplit(self.url)
@@ -320,9 +332,8 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
     """Send some of what is due (`BATCH`, `SLICE`); how many messages were handed over.
 
     Runs its own transactions. Begins no message after `SECONDS`, and none after one that showed that the
-    mail server cannot be reached: the next would wait for the same time-out, and so would the worker's
-    other work. Such messages are tried again after growing delays. The time is *at*, or *clock*'s if
-    that is later.
+    mail server cannot be reached: the next would wait for the same time-out. Such messages are tried again
+    after growing delays. The time is *at*, or *clock*'s if that is later.
     """
 
     def now() -> datetime:

@@ -242,12 +242,13 @@ def test_the_frame_asks_once(app, stage):
     assert "ix_errand_person_id_seen_at" in str(plan)
 
 
-def test_three_workers_do_everything_between_them(app):
+def test_four_workers_do_everything_between_them(app):
     house = app.extensions["rensho-house"]
-    prompt, long, calls = make_workers(house)
+    prompt, long, calls, mail = workers = make_workers(house)
     everything = make_worker(house)
-    assert sorted([*prompt._handlers, *long._handlers, *calls._handlers]) == sorted(everything._handlers)
+    assert sorted(kind for one in workers for kind in one._handlers) == sorted(everything._handlers)
     assert list(calls._handlers) == ["api.webhook"]  # a silent receiver holds up nothing else
+    assert list(mail._handlers) == ["notifications.deliver"]  # nor does a slow mail server
     assert errands.DO in long._handlers
     assert "letters.seal" in prompt._handlers
     assert prompt._endless == everything._endless == {"letters.seal", "letters.archive"}

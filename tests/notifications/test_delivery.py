@@ -1,5 +1,6 @@
 """Delivery: written rightly, sent at least once, secrets wiped, a dead server waited out."""
 
+import asyncio
 import email
 import smtplib
 import socket
@@ -187,6 +188,8 @@ class Handler:
     def __init__(self):
         self.messages = []
         self.refuse = None
+        self.pause = 0
+        self.farewell = "221 Bye"
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         if self.refuse:
@@ -196,7 +199,11 @@ class Handler:
 
     async def handle_DATA(self, server, session, envelope):
         self.messages.append((envelope.rcpt_tos, envelope.content))
+        await asyncio.sleep(self.pause)
         return "250 OK"
+
+    async def handle_QUIT(self, server, session, envelope):
+        return self.farewell
 
 
 @pytest.fixture
@@ -232,6 +239,15 @@ def test_smtp_refusals_are_final_or_passing(database, inbox, smtp, answer, state
     (row,) = rows()
     assert (row.state.value, row.last_error is not None) == (state, True)
     assert (row.secret is None) == (state == "failed")
+
+
+@pytest.mark.parametrize(("pause", "farewell"), [(1.5, "221 Bye"), (0, "421 closing")], ids=["slow", "rude"])
+def test_a_message_that_the_server_has_taken_is_not_sent_again(database, inbox, smtp, pause, farewell):
+    smtp.pause, smtp.farewell = pause, farewell
+    use(SmtpMailer(smtp.url, timeout=1))
+    add()
+    assert [deliver_due(AT), deliver_due(AT + timedelta(hours=1))] == [1, 0]
+    assert len(smtp.messages) == 1
 
 
 def test_no_password_goes_out_in_the_clear(database, inbox, smtp):
