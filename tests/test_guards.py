@@ -16,7 +16,7 @@ from portal import db
 from portal.app import load_models
 from portal.cli_auditor import EVIDENCE, IN_PART, role_sql
 from portal.kernel.act import system_act
-from portal.kernel.errors import Busy, Unreachable
+from portal.kernel.errors import Busy, Conflict, Unreachable
 from tests.conftest import ON_POSTGRES
 from tests.running import free_port
 from tests.whole.rows import insert
@@ -304,3 +304,23 @@ def test_a_migration_that_waits_for_a_backup_lets_others_pass(database, monkeypa
             session.execute(sa.text("SELECT * FROM revision"))
     migration.result()
     assert "more" in {one["name"] for one in sa.inspect(database.read).get_columns("revision")}
+
+
+@ON_POSTGRES
+def test_a_copy_fails_in_the_same_words_as_any_statement(database):
+    """Works lists go in by COPY, past SQLAlchemy: a taken key and a lost server were errors of the portal there."""
+
+    def copy(session, _act, ids):
+        db.bulk_copy(session, db.Base.metadata.tables["log_head"], {"id": ids, "size": [0] * len(ids)})
+
+    def is_ended(session, act):
+        own = session.scalar(sa.text("SELECT pg_backend_pid()"))
+        with database.read.connect() as other:
+            other.execute(sa.text("SELECT pg_terminate_backend(:own, 5000)"), {"own": own})
+        copy(session, act, [1])
+
+    with pytest.raises(Conflict):
+        db.run(copy, system_act(AT), [1, 1])
+    with pytest.raises(Unreachable):
+        db.run(is_ended, system_act(AT))
+    db.run(copy, system_act(AT), [1])

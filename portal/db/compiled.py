@@ -49,9 +49,7 @@ class Compiled:
         try:
             return self._rows(connection, connection.connection, given)
         except connection.dialect.loaded_dbapi.Error as error:
-            if _gave_up(connection.engine, connection.connection, error):
-                connection.invalidate(error)
-            raise self._as_sqlalchemys(error, connection.dialect) from error
+            raise failure(connection, self._sql, error) from error
 
     def rows_alone(self, engine: sa.Engine, given: Mapping[str, Any]) -> list[Any]:
         """As `rows`, outside any transaction of PostgreSQL: one round trip, not three."""
@@ -67,11 +65,8 @@ class Compiled:
                         pooled.invalidate(error)  # nobody else must get one that commits each statement
                     raise
         except engine.dialect.loaded_dbapi.Error as error:
-            raise self._as_sqlalchemys(error, engine.dialect) from error
+            raise _as_sqlalchemys(self._sql, error, engine.dialect) from error
         return found
-
-    def _as_sqlalchemys(self, error: Exception, dialect: Dialect) -> Any:
-        return DBAPIError.instance(self._sql, None, error, dialect.loaded_dbapi.Error, dialect=dialect)
 
     def _rows(
         self, bind: sa.Engine | sa.Connection, pooled: PoolProxiedConnection, given: Mapping[str, Any]
@@ -106,6 +101,17 @@ class Compiled:
             return row._make(values)
 
         return make
+
+
+def failure(connection: sa.Connection, sql: str, error: Exception) -> Exception:
+    """The `DBAPIError` for an *error* of the driver, which was handed *sql* directly (for this package)."""
+    if _gave_up(connection.engine, connection.connection, error):
+        connection.invalidate(error)
+    return _as_sqlalchemys(sql, error, connection.dialect)
+
+
+def _as_sqlalchemys(sql: str, error: Exception, dialect: Dialect) -> Exception:
+    return DBAPIError.instance(sql, None, error, dialect.loaded_dbapi.Error, dialect=dialect)
 
 
 def _gave_up(engine: sa.Engine, pooled: PoolProxiedConnection, error: Any) -> bool:

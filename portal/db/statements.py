@@ -18,7 +18,7 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from sqlalchemy.sql.functions import FunctionElement
 
 from portal.db.columns import Base
-from portal.db.compiled import Compiled
+from portal.db.compiled import Compiled, failure
 from portal.db.sessions import Reading, is_sqlite, once
 
 P = ParamSpec("P")
@@ -233,7 +233,14 @@ def bulk_copy(session: Session, table: sa.FromClause, columns: Mapping[str, Sequ
                 given,
             )
         return
-    driver: Any = session.connection().connection.driver_connection
-    with driver.cursor() as cursor, cursor.copy(f"COPY {table.name} ({names}) FROM STDIN") as copy:
-        for row in rows:
-            copy.write_row(row)
+    _copy(session.connection(), f"COPY {table.name} ({names}) FROM STDIN", rows)
+
+
+def _copy(connection: sa.Connection, sql: str, rows: Iterable[Sequence[Any]]) -> None:
+    driver: Any = connection.connection.driver_connection
+    try:
+        with driver.cursor() as cursor, cursor.copy(sql) as copy:
+            for row in rows:
+                copy.write_row(row)
+    except connection.dialect.loaded_dbapi.Error as error:
+        raise failure(connection, sql, error) from error

@@ -11,15 +11,13 @@ from typing import Any, NoReturn
 
 import psycopg
 import pytest
-import sqlalchemy as sa
 from sqlalchemy.engine.default import DefaultDialect
 from sqlalchemy.exc import DBAPIError
 
-from portal import db
 from portal.kernel.errors import Unreachable
 
-BROKEN = (DBAPIError, Unreachable, sqlite3.Error, psycopg.Error)
-"""How a failure reaches whoever runs a use case; the last two from a COPY."""
+BROKEN = (DBAPIError, Unreachable)
+"""How a failure reaches whoever runs a use case."""
 _ASKED = ("do_execute", "do_executemany", "do_execute_no_params")
 
 
@@ -65,7 +63,7 @@ def fail(connection: Any) -> NoReturn:
 @contextmanager
 def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> Iterator[None]:
     """Stand between the portal and its drivers: *meet* gets each statement first, and the connection."""
-    copy = db.bulk_copy
+    copy = psycopg.Cursor.copy
 
     def asking(ask: Callable[..., None]) -> Callable[..., None]:
         def met(dialect: Any, cursor: Any, statement: str, *more: Any, **kw: Any) -> None:
@@ -80,15 +78,15 @@ def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> 
         if not getattr(connection.driver_connection, "read_only", False):
             committed()
 
-    def bulk_copy(session: Any, table: sa.FromClause, columns: Any) -> None:
-        meet(f"COPY {table}", session.connection().connection.driver_connection)
-        copy(session, table, columns)
+    def copying(cursor: Any, statement: str) -> Any:
+        meet(statement, cursor.connection)
+        return copy(cursor, statement)
 
     with pytest.MonkeyPatch.context() as patch:
         for name in _ASKED:
             patch.setattr(DefaultDialect, name, asking(getattr(DefaultDialect, name)))
         patch.setattr(DefaultDialect, "do_commit", commit)
-        patch.setattr(db, "bulk_copy", bulk_copy)
+        patch.setattr(psycopg.Cursor, "copy", copying)
         yield
 
 
