@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import select
 import time
 from collections.abc import Mapping
@@ -51,14 +52,25 @@ _POOL: Final[Mapping[str, Any]] = {"pool_size": 8, "max_overflow": 40, "pool_use
 """The connection that was used last is used next: it has the plans, and the answers of the last page."""
 
 _LOST_LINE: Final = {
-    "keepalives_idle": 10, "keepalives_interval": 5, "keepalives_count": 3, "tcp_user_timeout": 15_000,
+    "keepalives_idle": 3, "keepalives_interval": 1, "keepalives_count": 4, "tcp_user_timeout": 7_000,
 }  # fmt: skip
-"""In libpq's words: a server that fell silent is given up after some 15 to 25 seconds, not after a quarter of
-an hour or more. `Limits.sql` has the server do the same, lest a node that is gone keeps its locks."""
+"""In libpq's words: a server that fell silent is given up after 7 seconds, not after a quarter of an hour or
+more; one that only takes long still answers the probes. `Limits.sql` has the server do the like, lest a node
+that is gone keeps its locks."""
 
 
 _JUST_NOW: Final = 0.5
-"""Seconds for which a connection that has worked is not tried out before it is used again."""
+"""Seconds after which a connection that rests, and the server in any case, is tried out before it is used."""
+
+
+_LACKS_STANDBY: Final = """
+    SELECT current_setting('synchronous_standby_names') <> ''
+    AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+    AND (NOT EXISTS (SELECT FROM pg_stat_replication) OR EXISTS (
+        SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '3 s'
+    ))
+"""
+"""Whether a COMMIT would wait for a standby that is gone or silent: no time-out of PostgreSQL ends that."""
 
 
 def _has_news(connection: Any) -> bool:
@@ -79,6 +91,9 @@ class Database:
     def __init__(self, url: str, limits: Limits = Limits()) -> None:
         self.url = url
         self.is_sqlite = url.startswith("sqlite")
+        self.lacks_standby = False
+        """As of the last time, less than a second before, that a connection was taken."""
+        self._tried_at = -math.inf
         if self.is_sqlite:
             self.write = self._sqlite_engine(read_only=False)
             self.read = self._sqlite_engine(read_only=True)
@@ -129,14 +144,20 @@ class Database:
 
         @event.listens_for(engine, "checkout")
         def _taken(connection: Any, record: ConnectionPoolEntry, _proxy: object) -> None:
-            since = record.info.get("idle since")
+            now = time.monotonic()
+            since = min(record.info.get("idle since", now), self._tried_at)
             try:
-                if since is not None and (time.monotonic() - since > _JUST_NOW or _has_news(connection)):
-                    engine.dialect.do_ping(connection)
+                if now - since > _JUST_NOW or _has_news(connection):
+                    self._try_out(connection)
             except engine.dialect.loaded_dbapi.Error as error:
                 raise InvalidatePoolError from error  # the pool connects anew, and whoever asked sees nothing
 
         return engine
+
+    def _try_out(self, connection: Any) -> None:
+        self._tried_at, connection.autocommit = time.monotonic(), True
+        (self.lacks_standby,) = connection.execute(_LACKS_STANDBY).fetchone()
+        connection.autocommit = False
 
     def dispose(self) -> None:
         """Close all connections."""

@@ -36,6 +36,11 @@ _DEMOTED = (
     "25006"  # read-only: the server that took writes is another now; where reading was asked for, a mistake
 )
 _SQLITE_LOCKED = "database is locked"
+_DISK_FULL = "53100"
+_NO_ROOM = say(
+    "The portal has no room to save anything at this moment. Nothing was changed and nothing is lost: "
+    "please tell the association, and try again later."
+)
 
 
 def before_commit(session: Session, hook: Callable[[Session], None], *, once_key: str | None = None) -> None:
@@ -55,7 +60,7 @@ def _commit(session: Session) -> None:
 
 @contextmanager
 def _in_time(*, writing: bool) -> Iterator[None]:
-    """Make `Busy` of a time-out that struck, and `Unreachable` of a server that is gone.
+    """Make `Busy` of a time-out that struck or a full disk, and `Unreachable` of a server that is gone.
 
     Outside the transaction, so that nobody goes on within it.
     """
@@ -65,6 +70,9 @@ def _in_time(*, writing: bool) -> Iterator[None]:
         state = getattr(error.orig, "sqlstate", "")
         if state in _OUT_OF_TIME:
             raise Busy from error
+        if state == _DISK_FULL or getattr(error.orig, "sqlite_errorname", "") == "SQLITE_FULL":
+            _log.error("the database's disk is full")
+            raise Busy(_NO_ROOM) from error
         silent = state is None and isinstance(error, OperationalError | InterfaceError)
         if silent or (state or "")[:2] == "08" or state in _GONE or (writing and state == _DEMOTED):
             _log.warning("the database does not answer: %s", error.orig)
@@ -76,14 +84,30 @@ def _in_time(*, writing: bool) -> Iterator[None]:
 def transaction(database: Database | None = None) -> Iterator[Session]:
     """One write transaction: committed at the end, rolled back on any exception.
 
-    Raises `Busy` where a time-out of the database struck, `Unreachable` where it is gone.
+    Raises `Busy` where a time-out of the database struck, its disk is full or its standby is missing;
+    `Unreachable` where it is gone.
     """
+    database = database or current()
     try:
-        with _in_time(writing=True), (database or current()).sessions() as session:
+        with _in_time(writing=True), database.sessions() as session:
+            if not database.is_sqlite:
+                _require_standby(session, database)
             yield session
             _commit(session)
     finally:
         look_again()
+
+
+def _require_standby(session: Session, database: Database) -> None:
+    """Refuse at once: all who went on would wait in the COMMIT, and leave no thread for those who read."""
+    session.connection()
+    if database.lacks_standby:
+        raise Busy(
+            say(
+                "The second copy of the portal’s database does not answer, so nothing can be saved safely. "
+                "Nothing was changed and nothing is lost: please try again later."
+            )
+        )
 
 
 def _lost_a_race(error: DBAPIError) -> bool:

@@ -113,7 +113,7 @@ class TooMany(Refused):
 
 
 class Busy(Refused):
-    """The database did not answer in time; the transaction was taken back whole. *wait*: a fair time to."""
+    """The database cannot take it now; the transaction was taken back whole. *wait*: a fair time to."""
 
     status = 503
     code = "busy"

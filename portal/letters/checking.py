@@ -18,6 +18,7 @@ from portal import db
 from portal.audit import log, recheck
 from portal.identity.throttle import enter, limits
 from portal.jobs import queue
+from portal.kernel import errors
 from portal.kernel.act import Act, system_act
 from portal.kernel.errors import NotFound, Refused
 from portal.kernel.sentence import Sentence, say
@@ -134,11 +135,12 @@ def throttle(session: Session, act: Act, limit: str = "verify") -> None:
 def count_check(act: Act, limit: str = "verify") -> None:
     """Count one check, as `throttle` does, where that can be written down. Raises `TooMany`.
 
-    A database that takes nothing (its disk is full) is no reason to tell nobody whether a letter is genuine.
+    A database that takes nothing (its disk is full, its standby gone) is no reason to tell nobody whether a
+    letter is genuine.
     """
     try:
         db.run(throttle, act, limit)
-    except DBAPIError:
+    except (DBAPIError, errors.Busy):
         logging.getLogger(__name__).exception("a check is not counted")
 
 

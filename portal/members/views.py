@@ -9,6 +9,7 @@ from portal import db
 from portal.identity import web as identity_pages
 from portal.kernel.act import Permission
 from portal.kernel.errors import (
+    Busy,
     Conflict,
     Forbidden,
     Invalid,
@@ -42,7 +43,12 @@ def home_of(member_id: str | None) -> tuple[str, dict[str, str]]:
 
 
 def problems_of(form: Form, error: Refused) -> tuple[Problem, ...]:
-    """A refusal as problems of the form: at their fields, or above (for this room's pages)."""
+    """A refusal as problems of the form: at their fields, or above (for this room's pages).
+
+    `Busy` is raised on: nothing is wrong with the form, and it may even have been carried out.
+    """
+    if isinstance(error, Busy):
+        raise error
     if isinstance(error, Invalid):
         return identity_pages.keep_problems(form, error)
     return (Problem("", error.sentence),)

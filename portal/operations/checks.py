@@ -65,8 +65,11 @@ class Check:
         return Finding(self.name, problem is None, problem or self.well)
 
 
-def _database(_house: House, act: Act) -> None:
+def _database(_house: House, act: Act) -> Sentence | None:
     db.read(lambda session, _act: db.clock(session), act)
+    if db.current().lacks_standby:
+        return say("The database’s synchronous standby does not answer. Until it does, nothing is saved.")
+    return None
 
 
 def _migrations(_house: House, _act: Act) -> Sentence | None:

@@ -12,7 +12,7 @@ from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
 from portal.kernel.act import Act, Permission
-from portal.kernel.errors import Invalid, Problem, Refused
+from portal.kernel.errors import Busy, Invalid, Problem, Refused
 from portal.kernel.sentence import Sentence
 from portal.signoffs import service
 from portal.signoffs.coalition import in_words
@@ -77,7 +77,12 @@ def kept_in(campaign_id: str) -> tuple[RoundView, Sentence] | None:
 
 
 def problems_of(error: Refused) -> tuple[Problem, ...]:
-    """A refusal as problems to show above the form that is kept."""
+    """A refusal as problems to show above the form that is kept.
+
+    `Busy` is raised on: nothing is wrong with the form, and it may even have been carried out.
+    """
+    if isinstance(error, Busy):
+        raise error
     return error.problems if isinstance(error, Invalid) else (Problem("", error.sentence),)
 
 

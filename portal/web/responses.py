@@ -19,7 +19,7 @@ from werkzeug.exceptions import BadHost, HTTPException, MethodNotAllowed
 
 from portal import db
 from portal.files.place import OutOfReach
-from portal.kernel.errors import Busy, Invalid, Refused, TooMany
+from portal.kernel.errors import Busy, Invalid, Refused, TooMany, Unreachable
 from portal.kernel.sentence import LANGUAGES, SOURCE, Sentence, say
 from portal.web import events
 from portal.web.kept import kept
@@ -109,7 +109,13 @@ def _answer(
     try:
         return _told(status, code, sentence, problems)
     except (Busy, SQLAlchemyError):  # the page's own head asks the database who is signed in
-        return _bare(sentence), status
+        return _bare(_heading(status, code), sentence), status
+
+
+def _heading(status: int, code: str) -> Sentence:
+    if code == Unreachable.code or (status == 500 and db.has_committed(request_id())):
+        return say("Not confirmed")
+    return say("Page not found") if status == 404 else say("Not done")
 
 
 def _told(status: int, code: str, sentence: Sentence, problems: tuple[Any, ...]) -> ResponseReturnValue:
@@ -125,8 +131,9 @@ def _told(status: int, code: str, sentence: Sentence, problems: tuple[Any, ...])
         response.mimetype = "application/problem+json"
         return response, status
     page = render_template(
-        "error.html", status=status, sentence=text, problems=problems, request_id=request_id(), kept=kept()
-    )
+        "error.html", status=status, what=_heading(status, code).render(language()), sentence=text,
+        problems=problems, request_id=request_id(), kept=kept(),
+    )  # fmt: skip
     return page, status
 
 
@@ -136,12 +143,12 @@ def refused(error: Refused) -> ResponseReturnValue:
     return waiting(_answer(error.status, error.code, error.sentence, problems), error)
 
 
-def _bare(sentence: Sentence) -> str:
+def _bare(heading: Sentence, sentence: Sentence) -> str:
     """A page for which the database is not asked, with what was typed."""
     spoken, form = request.accept_languages.best_match(LANGUAGES) or SOURCE, kept()
     return current_app.jinja_env.get_template("bare.html").render(
         spoken=spoken,
-        heading=say("Not done").render(spoken),
+        heading=heading.render(spoken),
         sentence=sentence.render(spoken),
         you_typed=say("What you typed").render(spoken),
         typed=form.typed if form else (),

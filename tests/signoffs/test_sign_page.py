@@ -9,10 +9,12 @@ from portal import db
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.kernel.act import Role, new_id, system_act
+from portal.kernel.errors import Unreachable
 from portal.members import naming
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from tests.conftest import make_act
+from tests.faults.clients import APPROVE, hidden_fields
 from tests.signoffs import test_web
 from tests.signoffs.test_web import SIGN, Site, open_vote
 
@@ -240,3 +242,24 @@ def test_nobody_withdraws_in_a_way_that_the_page_did_not_tell(site, moves):
     assert len(db.read(signoffs.ballot, me, round_id=round_id).acts) == 1
     site.post(me, path)  # read again, it is what the person wants
     assert len(db.read(signoffs.ballot, me, round_id=round_id).acts) == 2
+
+
+def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
+    """The database has committed, and was lost before it said so. The same form again gives the receipt."""
+    member, path = site.client(site.member(0)), f"/rounds/{open_vote(site)}/sign"
+    fields, commit = hidden_fields(member.get(path).text) | APPROVE, db.transactions._commit
+
+    def unheard(session):
+        commit(session)
+        raise Unreachable
+
+    with monkeypatch.context() as patch:
+        patch.setattr(db.transactions, "_commit", unheard)
+        answer = member.post(path, data=fields)
+    assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
+    assert "look first whether it was done" in answer.text
+    assert not re.search("not placed|Not done", answer.text)
+    receipt = member.post(path, data=fields).location
+    assert (
+        db.read(signoffs.receipt, site.member(0), signoff_id=receipt.rpartition("/")[2]).signoff.sequence == 1
+    )
