@@ -1,15 +1,12 @@
-"""The restore drill: a backup under load, put back into an empty installation on the other database.
+"""The restore drill: a backup of 10,000 sign-offs under load, put back into an empty installation on the other database."""
 
-With RENSHO_SOAK=yes there are 10,000 sign-offs, and the time that backup and restore take is limited.
-"""
-
-import os
 import threading
 import time
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Self
 
+import pytest
 import sqlalchemy as sa
 
 from portal import db
@@ -24,8 +21,7 @@ from portal.letters.checking import check_file
 from portal.letters.house import open_house
 from tests.backup.conftest import issue, stamp
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
-SIGNOFFS = 10_000 if SOAK else 12
+SIGNOFFS = 10_000
 PASSPHRASE = "three words and some more"
 
 
@@ -68,15 +64,19 @@ def copy_signoffs(stage, count: int) -> None:
 
     def copy(session, act, numbers: range) -> None:
         row = dict(session.execute(sa.select(table).limit(1)).mappings().one())
-        for number in numbers:
-            own = {"id": new_id(), "key": new_id(), "digest": digest_bytes(b"%d" % number)}
-            session.execute(table.insert(), {**row, **own, "sequence": 1_000 + number})
-            log.append(session, act, "signoffs:signoff:placed", own["id"], {"digest": own["digest"]})
+        copies = [
+            row | {"id": new_id(), "key": new_id(), "digest": digest_bytes(b"%d" % n), "sequence": 1_000 + n}
+            for n in numbers
+        ]
+        db.bulk_insert(session, table, copies)
+        for one in copies:
+            log.append(session, act, "signoffs:signoff:placed", one["id"], {"digest": one["digest"]})
 
     for begin in range(0, count, 500):
         db.run(copy, stage.staff, range(begin, min(begin + 500, count)))
 
 
+@pytest.mark.undisturbed
 def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
     database, stage_of, house, empty, tmp_path
 ):
@@ -97,9 +97,8 @@ def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
 
     there = empty("postgres" if database.is_sqlite else "sqlite")
     restored = restoring.restore(path, act, house=there, passphrase=PASSPHRASE)
-    if SOAK:
-        print(f"{done.rows} rows, {done.files} files: {time.monotonic() - begun:.1f} s")
-        assert time.monotonic() - begun < 60
+    print(f"{done.rows} rows, {done.files} files: {time.monotonic() - begun:.1f} s")
+    assert time.monotonic() - begun < 60
     assert (restored.entries, restored.letters, restored.missing) == (done.entries, 1, ())
     secret = (there.settings.keys_dir / "secret").read_text()
     there = open_house(replace(there.settings, secret_key=secret))
@@ -107,9 +106,12 @@ def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
     assert there.log_key.vkey == house.log_key.vkey
     now = system_act(datetime.now(UTC))
     assert db.read(lambda session, _act: recheck.check(session, there.log_key), now).is_sound
-    size, root = db.read(lambda session, _act: (log.size(session), log.root(session)), now)
-    assert size >= signed.size
-    assert size > signed.size or root == signed.root
+    size, root = db.read(lambda session, _act: (log.size(session), log._root(session, signed.size)), now)
+    assert (signed.size, signed.root) == (done.entries, root)
+    assert (
+        db.read(lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM signoff")), now)
+        == SIGNOFFS + 3
+    )
     found = db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id)
     assert dict(acknowledged).items() <= {one.id: one.sha256 for one in found}.items()
     assert all(there.files.sound(digest) for _, digest in acknowledged)

@@ -25,12 +25,12 @@ from tests.whole.access import walk
 from tests.whole.access.world import MEMBERS_ALONE, PERSONAS, STAFF_ALONE, World
 
 SLOW: Final = 2.0
-"""Seconds of processor time that no request may take."""
+"""Seconds that no request may take, by the clock: it may wait for a lock, or for a process of its own."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What came back: status, headers, body, and the seconds of processor time that it took."""
+    """What came back: status, headers, body, and the seconds that it took."""
 
     status: int
     headers: tuple[tuple[str, str], ...]
@@ -125,16 +125,16 @@ def send(ground: Ground, asked: Asked, number: int, errors: Errors) -> Answer:
         key = name.upper().replace("-", "_")
         environ[key if key == "CONTENT_TYPE" else f"HTTP_{key}"] = value
     errors.texts.clear()
-    begun = time.process_time()
+    begun = time.monotonic()
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # pytest makes errors of them; a server does not
             chunks, status, headers = run_wsgi_app(ground.made.app, environ, buffered=True)
             body = b"".join(chunks)
     except Exception:
-        seconds = time.process_time() - begun
+        seconds = time.monotonic() - begun
         return Answer(599, (), b"", seconds, traceback.format_exc())
-    seconds = time.process_time() - begun
+    seconds = time.monotonic() - begun
     if headers.get("Content-Encoding") == "gzip":
         body = gzip.decompress(body) if body else b""
     return Answer(int(status[:3]), tuple(headers), body, seconds, errors.texts[0] if errors.texts else "")
@@ -287,6 +287,8 @@ def ask(ground: Ground, seed: int, number: int, errors: Errors, seen: Seen) -> t
     one = question(ground, seed, number)
     answer = send(ground, one.asked, number, errors)
     if answer.seconds > SLOW:  # something else may have been at it: the garbage, a first time
+        if ground.was_changed():  # or the second would be refused at once
+            ground.put_back()
         answer = min(answer, send(ground, one.asked, number, errors), key=lambda each: each.seconds)
     seen.note(answer, str(one))
     seen.endpoints[one.endpoint] += 1
@@ -365,7 +367,7 @@ def told(seen: Seen) -> None:
     )
     print(" ".join(f"{status}: {count:,}" for status, count in sorted(seen.statuses.items())))
     print(
-        f"{seen.seconds:.0f} s of processor time in requests, {seen.requests / max(seen.seconds, 1e-9):.0f} a second; the slowest:"
+        f"{seen.seconds:.0f} s in requests, {seen.requests / max(seen.seconds, 1e-9):.0f} a second; the slowest:"
     )
     for seconds, said in seen.slowest:
         print(f"  {seconds:.2f} s {said[:300]}")

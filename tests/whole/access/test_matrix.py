@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import html
+import os
 import re
 from collections import defaultdict
 from collections.abc import Iterator
@@ -59,17 +60,24 @@ def digests(made: World) -> dict[str, str]:
     return found
 
 
-def _version(watch: sa.Connection) -> int:
-    """Another number than before if any other connection has written anything (SQLite's ``data_version``)."""
-    return int(watch.exec_driver_sql("PRAGMA data_version").scalar_one())
+def _version(watch: sa.Connection) -> object:
+    """Another than before if any other connection has written anything."""
+    ask = "PRAGMA data_version" if watch.dialect.name == "sqlite" else "SELECT pg_current_snapshot()::text"
+    with watch.begin():  # within one transaction SQLite's stays the same
+        return watch.exec_driver_sql(ask).scalar_one()
 
 
-@pytest.fixture(scope="module")
-def walked(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Walked]:
+@pytest.fixture(
+    scope="module", params=["sqlite", "postgres"] if os.environ.get("RENSHO_SOAK") else ["sqlite"]
+)
+def walked(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Walked]:
     """The whole walk, once. What a GET or HEAD writes stays written, and is noticed; a POST is taken back."""
-    found = Walked()
+    found, url = Walked(), ""
+    if request.param == "postgres":
+        request.getfixturevalue("postgres_admin").exec_driver_sql("CREATE DATABASE access")
+        url = request.getfixturevalue("postgres_cluster") % "access"
     with (
-        world(tmp_path_factory.mktemp("access")) as made,
+        world(tmp_path_factory.mktemp("access"), url) as made,
         made.database.read.connect() as watch,
         pytest.MonkeyPatch.context() as patch,
     ):

@@ -71,9 +71,9 @@ class World:
 
 
 @contextmanager
-def world(folder: Path) -> Iterator[World]:
-    """The world, made through the use cases of every room; its database is in use."""
-    with _opened(folder) as made:
+def world(folder: Path, url: str = "") -> Iterator[World]:
+    """The world, made through the use cases of every room; its database (SQLite, or that at *url*) is in use."""
+    with _opened(folder, url) as made:
         db.migrate(made.database)
         _fill(made)
         _let_in(made)
@@ -97,10 +97,13 @@ def kept_world(folder: Path) -> Iterator[World]:
 
 
 @contextmanager
-def _opened(folder: Path) -> Iterator[World]:
+def _opened(folder: Path, url: str = "") -> Iterator[World]:
     """The application on what is in *folder*."""
     settings = Settings(
-        data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40, demo=True
+        data_dir=folder,
+        database_url=url or f"sqlite:///{folder / 'rensho.db'}",
+        secret_key="s" * 40,
+        demo=True,
     )
     app = create_app(settings)
     app.testing = True

@@ -1,0 +1,20 @@
+"""Odd requests over all routes and forms find nothing; with RENSHO_SOAK=yes there are 100,000."""
+
+import os
+
+import pytest
+
+from tests.fuzz.running import run, told
+from tests.whole.access.world import world
+
+SOAK = bool(os.environ.get("RENSHO_SOAK"))
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(14_400 if SOAK else 900)]
+
+
+def test_nothing_is_found(tmp_path):
+    with world(tmp_path) as made:
+        *_, seen = run(made, 1, range(100_000 if SOAK else 500))
+    told(seen)
+    assert [one for one in seen.findings if SOAK or one.kind != "slow"] == []  # other tests may be running
+    assert len(seen.endpoints) > 150
+    assert {200, 303, 403, 404, 422} <= set(seen.statuses)
