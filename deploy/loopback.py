@@ -59,6 +59,12 @@ def wait(what: str, until: Callable[[], bool], seconds: float = PATIENCE) -> flo
     return time.monotonic() - begun
 
 
+def children(pid: int) -> list[int]:
+    """The processes that this one has started."""
+    found = subprocess.run([program("pgrep"), "-P", str(pid)], check=False, capture_output=True)  # noqa: S603 - our own command
+    return [int(one) for one in found.stdout.split()]
+
+
 def _script(name: str) -> str:
     """A file beside this one, read by us: a program that runs as somebody else may not reach it."""
     return (ROOT / "deploy" / name).read_text("utf-8")
@@ -79,6 +85,8 @@ class Topology:
     apart: bool = True
     proxy: str = "nginx"
     """Or ``caddy``."""
+    settings: Mapping[str, str] = field(default_factory=dict)
+    """More for the environment of every node."""
     ports: dict[str, int] = field(default_factory=dict)
     processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
     _end: ExitStack = field(default_factory=ExitStack)
@@ -137,9 +145,23 @@ class Topology:
         except OSError:
             return False
 
+    def living(self) -> set[int]:
+        """The ids of the processes that do the nodes' work."""
+        started = {name: self.processes[name] for name in self.nodes if self.processes[name].poll() is None}
+        return {
+            pid
+            for name, process in started.items()
+            for pid in (children(process.pid) if name.startswith("web") else [process.pid])
+        }
+
     def kill(self, name: str) -> None:
         """End a process at once, with all that it started: as if its machine had lost its power."""
         process = self.processes.pop(name)
+        os.killpg(process.pid, signal.SIGSTOP)
+        # PostgreSQL's processes leave the group; left alive, they would say goodbye to their clients.
+        for child in children(process.pid):
+            with suppress(ProcessLookupError):
+                os.kill(child, signal.SIGKILL)
         os.killpg(process.pid, signal.SIGKILL)
         process.wait()
 
@@ -172,7 +194,7 @@ class Topology:
         if self.apart:
             own["RENSHO_FILES"] = f"http://{self.at('bucket')}:{self.ports['bucket']}/rensho"
             own["RENSHO_FILES_KEY"], own["RENSHO_FILES_SECRET"] = BUCKET_KEY, BUCKET_SECRET
-        return own
+        return own | dict(self.settings)
 
     def portal(self, *words: str, check: bool = True) -> str:
         """What ``portal`` *words* prints on the first node.
@@ -260,10 +282,11 @@ class Topology:
         self._postgres("sh", given=_script("primary.sh"), PGDATA=str(folders["primary"]))
         self._sql("SELECT pg_reload_conf()")  # the image starts it anew here
         if self.database == "pair":
-            self._start_standby(folders["standby"])
+            self.start_standby()
 
-    def _start_standby(self, folder: Path) -> None:
-        there = (self.at("primary"), str(self.ports["primary"]))
+    def start_standby(self) -> None:
+        """Start the standby (again), and wait until it has all; in an empty folder it copies the primary."""
+        folder, there = self.folder / "standby", (self.at("primary"), str(self.ports["primary"]))
         command = ["sh", "-c", _script("standby.sh"), "standby", *there]
         env = self._database_environment | {"PGDATA": str(folder)}
         self._run("standby", [*command, *self._options("standby")], env=env, cwd=self.folder, user=self.owner)

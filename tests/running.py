@@ -25,11 +25,6 @@ def free_port() -> int:
         return int(probe.getsockname()[1])
 
 
-def children(pid: int) -> list[int]:
-    """The processes that the main thread of this one has started (Linux)."""
-    return [int(one) for one in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
-
-
 @dataclass(frozen=True)
 class Running:
     """A portal that answers at *url*; *said* is what it printed at start."""

@@ -14,10 +14,11 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from urllib.request import urlopen
 
+from deploy.loopback import children
 from portal.config import ROOT
 from tests.bench.measuring import Attempts, Row
 from tests.browser.site import SECRET, Site, site
-from tests.running import children, free_port
+from tests.running import free_port
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:

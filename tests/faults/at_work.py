@@ -1,6 +1,7 @@
 """People at work while something breaks, and the count afterwards: nothing acknowledged lost, nothing doubled."""
 
 import random
+import re
 import threading
 import time
 from collections import Counter
@@ -9,12 +10,15 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from pathlib import Path
 from typing import TypeVar
 
 import sqlalchemy as sa
+from aiosmtpd.controller import Controller
+from aiosmtpd.smtp import Envelope
 from flask import Flask
 
-from deploy.loopback import Topology, wait
+from deploy.loopback import Topology, free_port, wait
 from portal import db
 from portal.audit import log, recheck
 from portal.audit.note import open_checkpoint
@@ -42,6 +46,8 @@ class Work:
     """Why something was sent once more."""
     seconds: list[float] = field(default_factory=list)
     """How long each sign-off took until it was acknowledged, repetitions included."""
+    heard: dict[int, float] = field(default_factory=dict)
+    """By the number of a signatory, when the last sign-off was acknowledged (`time.monotonic`)."""
     broken: list[BaseException] = field(default_factory=list)
     """Whatever ended somebody's work early."""
 
@@ -65,6 +71,7 @@ class People:
     visits: bool = False
     """Whether each sign-off is a whole visit: a new connection and session, the page, a code of the app, the receipt."""
     _over: threading.Event = field(default_factory=threading.Event)
+    _hurry: threading.Event = field(default_factory=threading.Event)
 
     def browser(self, who: int | None = None) -> Browser:
         """A browser of the signatory with this number; None: of staff."""
@@ -72,8 +79,11 @@ class People:
         return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, seated))
 
     @contextmanager
-    def working(self, *, pause: float = 0.0, between_letters: float = 1.0) -> Iterator[Work]:
-        """They work until the block ends, and finish what they have begun. *pause*: seconds between two sign-offs."""
+    def working(self, *, pause: float = 0.0, between_letters: float | None = 1.0) -> Iterator[Work]:
+        """They work until the block ends, and finish what they have begun.
+
+        Seconds: *pause* between two sign-offs, and *between_letters*; None: one letter, until `issue_the_rest`.
+        """
         jobs: list[Callable[[], None]] = [
             partial(self._signs, number, pause) for number in range(len(self.coalition.signatories))
         ]
@@ -83,18 +93,60 @@ class People:
             thread.start()
         try:
             yield self.work
+        except TimeoutError as error:
+            error.add_note(str(self.work))
+            raise
         finally:
             self._over.set()
+            self.issue_the_rest()
             for thread in threads:
                 thread.join(2 * PATIENCE)
             if self.work.broken:  # the reason, also where somebody waits in vain for those who gave up
                 raise self.work.broken[0]
             assert not any(thread.is_alive() for thread in threads), "somebody waits without end"
 
+    def issue_the_rest(self) -> None:
+        """Have staff issue the letters that are left without a pause."""
+        self._hurry.set()
+
     def await_the_worker(self) -> None:
         """Until it has signed a new checkpoint by itself: `finish` would hide one that never came back."""
         seen = len(self.work.checkpoints)
         wait("the worker", lambda: len(self.work.checkpoints) > seen + 1, PATIENCE)
+
+    def await_everybody(self) -> float:
+        """Until each signatory has had a sign-off acknowledged from now on; how many seconds that took."""
+        now, numbers = time.monotonic(), range(len(self.coalition.signatories))
+        return wait("everybody", lambda: all(self.work.heard.get(one, 0) > now for one in numbers), PATIENCE)
+
+    def reader(self) -> Callable[[], float]:
+        """For a time in which nothing can be written: what has staff load pages and a stranger check a letter.
+
+        It gives the seconds that this took. The letter is the first that is sealed, which is waited for.
+        """
+        wait("a letter", lambda: bool(_editions(self.app)), PATIENCE)
+        staff, letter = self.browser(), _editions(self.app)[0]
+
+        def read() -> float:
+            begun = time.monotonic()
+            for path in ("/", f"/rounds/{self.coalition.vote}", "/log/checkpoint"):
+                assert staff.get(path).status == 200, path
+            assert "This file is genuine" in Browser(staff.url, staff.trust, "").verify(letter).text
+            return time.monotonic() - begun
+
+        return read
+
+    def await_refusals(self, words: str) -> int:
+        """Until as many more answers as there are signatories have said these *words*; how many did."""
+
+        def said() -> int:
+            return sum(times for why, times in self.work.again.copy().items() if words in why)
+
+        before = said()
+        wait(
+            f"“{words}”", lambda: said() - before >= len(self.coalition.signatories) or bool(self.work.broken)
+        )
+        return said() - before
 
     def _noting(self, job: Callable[[], None]) -> None:
         try:
@@ -115,16 +167,17 @@ class People:
                     code = self._patiently(begun, partial(next_code, email))
                 given = self._once(begun, partial(who.sign, key, code))
                 if given is None:
-                    who = None
+                    who = who if who.was_told_to_wait and code is None else None
                 else:
                     self.work.signed[key], code = given, None  # which is good for five minutes
             if self.visits:
                 assert browser.get(f"/signoffs/{given}").status == 200
                 who = None
+            self.work.heard[number] = time.monotonic()
             self.work.seconds.append(time.monotonic() - begun)
             self._over.wait(pause)
 
-    def _issues(self, pause: float) -> None:
+    def _issues(self, pause: float | None) -> None:
         """Staff issues one letter after the other, spread over the time there is."""
         email = self.coalition.staff.email
         for letter_id in self.coalition.letters:
@@ -135,7 +188,7 @@ class People:
                 given = self._once(begun, partial(issue, staff, letter_id, code))
                 if given is not None:
                     self.work.issued[letter_id] = given
-            self._over.wait(pause)
+            self._hurry.wait(pause)
 
     def _watches(self) -> None:
         browser = self.browser()
@@ -177,9 +230,15 @@ class Count:
     doubled: tuple[str, ...]
     broken: tuple[str, ...]
     messages: int
+    repeated: int
+    """Messages that arrived once more, under the same Message-ID: SMTP cannot say whether a server took what
+    a worker handed it in the moment of its death (RFC 1047)."""
 
     def __str__(self) -> str:
-        said = f"{len(self.lost)} lost, {len(self.doubled)} doubled, log: {len(self.broken)} faults; {self.messages} messages sent"
+        said = (
+            f"{len(self.lost)} lost, {len(self.doubled)} doubled, log: {len(self.broken)} faults; "
+            f"{self.messages} messages arrived, {self.repeated} of them again under the same Message-ID"
+        )
         return "\n".join([said, *self.lost[:10], *self.doubled[:10], *self.broken[:10]])
 
     @property
@@ -192,8 +251,36 @@ def finish(app: Flask) -> None:
     app.extensions["rensho-worker"]().drain(datetime.now(UTC) + timedelta(minutes=5))
 
 
-def count(app: Flask, coalition: Coalition, work: Work) -> Count:
-    """Compare what was acknowledged with what there is, after `finish`."""
+def _editions(app: Flask) -> list[bytes]:
+    digests = db.read(lambda session, _act: letters.registered_files(session), system_act(datetime.now(UTC)))
+    return [data for data in map(app.extensions["rensho-house"].files.get, digests) if data[:4] == b"%PDF"]
+
+
+def in_inboxes(folder: Path) -> Counter[str]:
+    """The ids of the messages that nodes below *folder* have written to files."""
+    return Counter(path.stem for path in folder.rglob("*.eml"))
+
+
+@contextmanager
+def mail_server() -> Iterator[tuple[str, Counter[str]]]:
+    """A mail server on this machine: its address, and how often each message has arrived, by its id."""
+    arrived, port = Counter[str](), free_port()
+
+    class Counting:
+        async def handle_DATA(self, _server: object, _session: object, envelope: Envelope) -> str:
+            arrived.update(re.findall(r"(?m)^Message-ID:\s+<(\w+)@", envelope.original_content.decode()))
+            return "250 OK"
+
+    server = Controller(Counting(), hostname="127.0.0.1", port=port, ready_timeout=60)
+    server.start()
+    try:
+        yield f"smtp://127.0.0.1:{port}", arrived
+    finally:
+        server.stop()
+
+
+def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -> Count:
+    """Compare what was acknowledged with what there is, and with the messages that *arrived*; after `finish`."""
     house: House = app.extensions["rensho-house"]
     lost, doubled, broken = list[str](), list[str](), list[str]()
     with db.current().read.connect() as connection:
@@ -215,11 +302,11 @@ def count(app: Flask, coalition: Coalition, work: Work) -> Count:
             )
         )
         issues = rows("SELECT letter_id, id, state, reference FROM letter_issue")
-        unsent = rows("SELECT key, state FROM message WHERE state <> 'sent'")
-        (messages,) = rows("SELECT count(*) FROM message WHERE state = 'sent'")[0]
+        messages = rows("SELECT id, key, state FROM message")
     by_key = dict(placed)
     lost += [f"sign-off {one}" for key, one in work.signed.items() if by_key.get(key) != one]
-    lost += [f"message {key}: {state}" for key, state in unsent]
+    lost += [f"message {key}: {state}" for one, key, state in messages if state != "sent" or not arrived[one]]
+    doubled += [f"message {one} without a row" for one in arrived.keys() - {row[0] for row in messages}]
     lost += [f"log entry of {one}" for _key, one in placed if not logged[one]]
     lost += [f"receipt of {one}" for _key, one in placed if not receipts[one]]
     doubled += [f"sign-off {key}" for key, times in Counter(key for key, _ in placed).items() if times > 1]
@@ -234,7 +321,7 @@ def count(app: Flask, coalition: Coalition, work: Work) -> Count:
     wanted = db.read(lambda session, _act: list(letters.registered_files(session)), act)
     lost += [f"file {digest}" for digest in wanted if not house.files.sound(digest)]
     broken += db.read(partial(_faults, house=house, work=work), act)
-    return Count(tuple(lost), tuple(doubled), tuple(broken), int(messages))
+    return Count(tuple(lost), tuple(doubled), tuple(broken), len(arrived), arrived.total() - len(arrived))
 
 
 def _faults(session: sa.orm.Session, _act: object, *, house: House, work: Work) -> list[str]:

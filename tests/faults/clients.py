@@ -1,6 +1,7 @@
 """People at their browsers, as far as the portal can tell: HTTPS through the proxy, with cookies and forms."""
 
 import http.client
+import io
 import re
 import ssl
 from collections.abc import Mapping
@@ -9,6 +10,8 @@ from html import unescape
 from urllib.parse import urlencode, urlsplit
 
 from flask import Flask
+from werkzeug.datastructures import FileStorage
+from werkzeug.test import encode_multipart
 
 from portal.kernel.act import new_id
 from tests.faults.coalition import Seated
@@ -47,9 +50,21 @@ class Browser:
 
     def post(self, path: str, fields: Mapping[str, str]) -> Answered:
         """Send a form."""
-        return self._ask("POST", path, urlencode(fields))
+        return self._ask("POST", path, urlencode(fields).encode())
 
-    def _ask(self, method: str, path: str, body: str | None = None) -> Answered:
+    def verify(self, letter: bytes) -> Answered:
+        """Have a file checked, as whoever receives a letter does."""
+        given = {**hidden_fields(self.get("/verify").text), "file": FileStorage(io.BytesIO(letter), "a.pdf")}
+        mark, body = encode_multipart(given)
+        return self._ask("POST", "/verify", body, f"multipart/form-data; boundary={mark}")
+
+    def _ask(
+        self,
+        method: str,
+        path: str,
+        body: bytes | None = None,
+        kind: str = "application/x-www-form-urlencoded",
+    ) -> Answered:
         if self._line is None:
             there = urlsplit(self.url)
             assert there.hostname
@@ -58,7 +73,7 @@ class Browser:
             )
         headers = {"Cookie": f"__Host-rensho={self.cookie}", "Origin": self.url, "Referer": self.url + path}
         if body is not None:
-            headers["Content-Type"] = "application/x-www-form-urlencoded"
+            headers["Content-Type"] = kind
         try:
             self._line.request(method, path, body, headers)
             answer = self._line.getresponse()
@@ -94,6 +109,8 @@ class Signatory:
     email: str
     vote: str
     fields: dict[str, str] = field(default_factory=dict)
+    was_told_to_wait: bool = False
+    """Whether the portal itself has answered the last form with 503."""
 
     def sign(self, key: str | None = None, code: str | None = None) -> str:
         """Send the sign-off form; the sign-off's id, as the portal acknowledged it.
@@ -107,7 +124,9 @@ class Signatory:
                 raise Unacknowledged(page)
             self.fields = hidden_fields(page.text)
         given, before = {**self.fields, **APPROVE, "key": key or new_id()}, self.browser.cookie
+        self.was_told_to_wait = False
         answer = self.browser.post(path, given | ({"code": code} if code else {}))
+        self.was_told_to_wait = answer.status == 503
         if code is None:  # nobody loads the next page, so what it would say must not pile up in the cookie
             self.browser.cookie = before
         found = re.fullmatch(r"/signoffs/(\w+)", answer.location)

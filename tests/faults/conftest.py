@@ -2,4 +2,4 @@
 
 import os
 
-collect_ignore = [] if os.environ.get("RENSHO_SOAK") else ["test_every_form.py", "test_disk.py"]
+collect_ignore = [] if os.environ.get("RENSHO_SOAK") else ["test_every_form.py"]

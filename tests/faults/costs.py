@@ -16,7 +16,7 @@ from pathlib import Path
 import sqlalchemy as sa
 from flask import Flask
 
-from deploy.loopback import Topology
+from deploy.loopback import Topology, children
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import shipped
@@ -44,9 +44,8 @@ class Meter:
 
     def _database(self) -> float:
         """Its processes', those that have ended among them."""
-        children = Path(f"/proc/{self.postmaster}/task/{self.postmaster}/children").read_text().split()
         ticks = 0
-        for pid in (str(self.postmaster), *children):
+        for pid in (self.postmaster, *children(self.postmaster)):
             try:
                 fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
             except FileNotFoundError:

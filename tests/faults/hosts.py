@@ -16,10 +16,10 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Final, Self
+from typing import Final, Literal, Self
 
 from deploy.loopback import Topology, program, wait
-from tests.faults.at_work import Count, People, Work, count, finish
+from tests.faults.at_work import Count, People, Work, count, finish, in_inboxes
 from tests.faults.coalition import assemble, at_a_node
 
 NODES = ("web1", "web2", "worker1")
@@ -27,13 +27,19 @@ HOSTS: Final[Mapping[str, str]] = {
     "web1": "web", "web2": "web", "worker1": "worker", "primary": "data", "bucket": "data",
 }  # fmt: skip
 """On which host a process runs; the others run outside."""
-NETWORK = "198.51.100"
-"""The first three numbers of all addresses (RFC 5737: of documents, not of the internet)."""
+NETWORKS = ("198.51.100", "203.0.113", "192.0.2")
+"""The first three numbers of the addresses of a run (RFC 5737: of documents, not of the internet)."""
 
 
 def ip(*words: str) -> None:
     """Run ``ip`` with these words. Raises `subprocess.CalledProcessError`."""
     subprocess.run([program("ip"), *words], check=True, capture_output=True)
+
+
+def _free_network() -> str:
+    """One that neither this machine nor another run has."""
+    routes = subprocess.run([program("ip"), "route"], check=True, capture_output=True, text=True).stdout
+    return next(one for one in NETWORKS if f"{one}." not in routes)
 
 
 def may_have_hosts() -> bool:
@@ -49,22 +55,27 @@ def may_have_hosts() -> bool:
 
 
 class Hosts(Topology):
-    """The topology with PostgreSQL alone, its nodes on hosts of their own."""
+    """The topology, with the processes that *hosts* names on hosts of their own."""
 
-    def __init__(self, folder: Path) -> None:
-        super().__init__(folder, NODES, "postgres")
-        self.mark = f"r{os.getpid()}"
-        self.numbers = {name: number for number, name in enumerate(sorted(set(HOSTS.values())), start=2)}
+    def __init__(
+        self,
+        folder: Path,
+        hosts: Mapping[str, str] = HOSTS,
+        database: Literal["pair", "postgres"] = "postgres",
+    ) -> None:
+        super().__init__(folder, NODES, database)
+        self.hosts, self.mark, self.network = hosts, f"r{os.getpid()}", _free_network()
+        self.numbers = {name: number for number, name in enumerate(sorted(set(hosts.values())), start=2)}
 
     def at(self, name: str) -> str:
         """The address of the process' host."""
-        return f"{NETWORK}.{self.numbers[HOSTS[name]]}" if name in HOSTS else super().at(name)
+        return f"{self.network}.{self.numbers[self.hosts[name]]}" if name in self.hosts else super().at(name)
 
     def within(self, name: str) -> Sequence[str]:
         """It starts on its host."""
-        if name not in HOSTS:
+        if name not in self.hosts:
             return ()
-        start = (program("ip"), "netns", "exec", f"{self.mark}-{HOSTS[name]}")
+        start = (program("ip"), "netns", "exec", f"{self.mark}-{self.hosts[name]}")
         if name == "primary" and (owner := self.owner):
             return (*start, program("setpriv"), f"--reuid={owner}", "--clear-groups")
         return start
@@ -81,14 +92,14 @@ class Hosts(Topology):
 
     def _lay(self) -> None:
         ip("link", "add", self.mark, "type", "bridge")
-        ip("addr", "add", f"{NETWORK}.1/24", "dev", self.mark)
+        ip("addr", "add", f"{self.network}.1/24", "dev", self.mark)
         ip("link", "set", self.mark, "up")
         for host, number in self.numbers.items():
             space = f"{self.mark}-{host}"
             ip("netns", "add", space)
             ip("link", "add", self._cable(host), "type", "veth", "peer", "name", "eth0", "netns", space)
             ip("link", "set", self._cable(host), "master", self.mark, "up")
-            ip("-n", space, "addr", "add", f"{NETWORK}.{number}/24", "dev", "eth0")
+            ip("-n", space, "addr", "add", f"{self.network}.{number}/24", "dev", "eth0")
             ip("-n", space, "link", "set", "eth0", "up")
             ip("-n", space, "link", "set", "lo", "up")
 
@@ -136,7 +147,7 @@ def campaign(cuts: int, *, seconds: float, letters: int, seed: int = 0) -> tuple
         for node in NODES:
             topology.kill(node)
         finish(app)
-        return pulled, work, count(app, coalition, work)
+        return pulled, work, count(app, coalition, work, in_inboxes(topology.folder))
 
 
 def main() -> int:

@@ -10,10 +10,9 @@ import time
 from collections import Counter
 from pathlib import Path
 
-from deploy.loopback import Topology, wait
-from tests.faults.at_work import PATIENCE, Count, People, Work, count, finish
+from deploy.loopback import Topology, children, wait
+from tests.faults.at_work import PATIENCE, Count, People, Work, count, finish, mail_server
 from tests.faults.coalition import assemble, at_a_node
-from tests.running import children
 
 CLIENTS = 8
 NODES = ("web1", "web2", "worker1")
@@ -53,22 +52,18 @@ def _has_threads(pid: int) -> bool:
         return False
 
 
-class Preloaded(Topology):
-    """Web nodes whose master has the program loaded, so that a killed process is soon at work again."""
-
-    def environment(self, name: str) -> dict[str, str]:
-        return super().environment(name) | {"GUNICORN_CMD_ARGS": "--preload"}
-
-
 def campaign(database: str, kills: int, *, letters: int, seed: int = 0) -> tuple[Counter[str], Work, Count]:
     """What was killed, what people had acknowledged meanwhile, and what of it is there."""
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
-        Preloaded(
-            Path(name), NODES, "sqlite" if database == "sqlite" else "postgres", apart=False
+        mail_server() as (mail, arrived),
+        Topology(
+            Path(name), NODES, "sqlite" if database == "sqlite" else "postgres", apart=False,
+            # With the program loaded in a node's master, a process that is killed is soon at work again.
+            settings={"GUNICORN_CMD_ARGS": "--preload", "RENSHO_MAIL": mail, "RENSHO_MAIL_FROM": "a@faults.example"},
         ) as topology,
         at_a_node(topology) as app,
-    ):
+    ):  # fmt: skip
         coalition = assemble(app.extensions["rensho-house"], companies=CLIENTS, letters=letters)
         people = People(topology, app, coalition)
         with people.working(pause=0.05, between_letters=kills / letters / 2) as work:
@@ -79,7 +74,7 @@ def campaign(database: str, kills: int, *, letters: int, seed: int = 0) -> tuple
         for node in NODES:
             topology.kill(node)
         finish(app)
-        return killed, work, count(app, coalition, work)
+        return killed, work, count(app, coalition, work, arrived)
 
 
 def main() -> int:

@@ -6,6 +6,7 @@ Then the page on which strangers check letters, while others flood the sign-in a
 """
 
 import argparse
+import math
 import shutil
 import signal
 import socket
@@ -27,7 +28,7 @@ from portal import db
 from portal.config import ROOT
 from portal.kernel.act import system_act
 from portal.notifications import outbox
-from tests.faults.at_work import Count, People, Work, count
+from tests.faults.at_work import Count, People, Work, count, in_inboxes
 from tests.faults.clients import Browser, hidden_fields
 from tests.faults.coalition import assemble, at_a_node
 
@@ -43,13 +44,20 @@ class Measured:
     seconds: float
     times: Sequence[float]
 
-    def __str__(self) -> str:
-        def of(share: float) -> str:
-            return f"{1000 * sorted(self.times)[int(share * (len(self.times) - 1))]:.0f}"
+    @property
+    def rate(self) -> float:
+        """Answers a second."""
+        return len(self.times) / self.seconds
 
-        if not self.times:
-            return "no answers"
-        return f"{len(self.times)} answers in {self.seconds:.0f} s: {len(self.times) / self.seconds:.1f}/s, p50 {of(0.5)} ms, p95 {of(0.95)} ms, slowest {of(1)} ms"  # fmt: skip
+    def ms(self, share: float) -> float:
+        """The milliseconds within which this *share* of the answers came; infinite where none did."""
+        return 1000 * sorted(self.times)[int(share * (len(self.times) - 1))] if self.times else math.inf
+
+    def __str__(self) -> str:
+        return (
+            f"{len(self.times)} answers in {self.seconds:.0f} s: {self.rate:.1f}/s, p50 {self.ms(0.5):.0f} ms, "
+            f"p95 {self.ms(0.95):.0f} ms, slowest {self.ms(1):.0f} ms"
+        )
 
 
 @contextmanager
@@ -99,7 +107,7 @@ def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
         people.visits = False
         forms = measured(seconds)
     carried = Carried(forms, visits, waiting(), wait("the mail", lambda: not waiting(), 60 + 10 * seconds))
-    return carried, work, count(people.app, people.coalition, work)
+    return carried, work, count(people.app, people.coalition, work, in_inboxes(people.topology.folder))
 
 
 def yardstick() -> str:
@@ -180,7 +188,7 @@ def _trickle(lines: Sequence[ssl.SSLSocket], over: threading.Event) -> None:
 
 
 def main() -> int:
-    """Run both and print the figures; 1 where anything was lost or doubled."""
+    """Run both and print the figures; 1 where a goal is missed."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--clients", type=int, default=16)
     parser.add_argument("--seconds", type=float, default=30)
@@ -194,7 +202,16 @@ def main() -> int:
         print(f"/verify: {alone}", flush=True)
         troubled, answers = verify_page(people, given.seconds, slow=200, flood=8)
         print(f"/verify with 200 slow connections and 8 guessing passwords ({dict(answers)}): {troubled}")
-    return 0 if found.is_clean else 1
+    goals = {
+        "150 sign-offs a second": carried.forms.rate >= 150,
+        "19 of 20 within 400 ms": carried.forms.ms(0.95) <= 400,
+        "no error": not work.again,
+        "nothing lost or doubled": found.is_clean,
+        "/verify within a second, 19 of 20": troubled.ms(0.95) < 1000,
+    }
+    for goal, is_met in goals.items():
+        print(f"{'met' if is_met else 'MISSED':7} {goal}")
+    return 0 if all(goals.values()) else 1
 
 
 if __name__ == "__main__":

@@ -1,61 +1,80 @@
 """The campaigns in short: each keeps what it acknowledged, and its count notices what is gone.
 
-In full they are scripts (docs/operating.md, "What it withstands"); `make soak` runs them longer here.
+In full they are scripts (docs/deploying.md, "What it withstands"); `make soak` runs them longer here.
 """
 
 import os
 import shutil
+import signal
 import sys
 from pathlib import Path
 
 import pytest
 
+from deploy.loopback import children, wait
 from portal.audit.keys import load_or_make_signer
 from portal.audit.note import sign_checkpoint
 from portal.kernel.act import new_id
-from tests.faults import failover, hosts, kill, load
-from tests.faults.at_work import Work, count, finish
+from tests.faults import failover, full_disk, hosts, kill, load
+from tests.faults.at_work import Work, count, finish, in_inboxes
 from tests.faults.coalition import assemble, portal_of
 from tests.needs import tool
 
 SOAK = bool(os.environ.get("RENSHO_SOAK"))
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(7200 if SOAK else 600)]
+ON_BOTH = pytest.mark.parametrize("kind", ["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
 
 
 def test_the_count_notices_what_is_gone(tmp_path: Path, sqlite_template: Path) -> None:
     shutil.copy(sqlite_template, tmp_path / "rensho.db")
     with portal_of({"RENSHO_DATA": str(tmp_path), "RENSHO_SECRET_KEY": "x" * 40}) as app:
         coalition, work = assemble(app.extensions["rensho-house"], companies=3), Work()
-        assert count(app, coalition, work).lost  # nothing was sent yet
+        assert count(app, coalition, work, in_inboxes(tmp_path)).lost  # nothing was sent yet
         finish(app)
-        assert count(app, coalition, work).is_clean
+        arrived = in_inboxes(tmp_path)
+        assert count(app, coalition, work, arrived).is_clean
+        arrived.popitem()
+        arrived[new_id()] = 2
         work.signed[new_id()], work.issued[coalition.vote] = new_id(), new_id()
         key = load_or_make_signer(tmp_path / "keys/log.seed", "localhost:8000/log")
         work.checkpoints.add(sign_checkpoint(key.signer, 3, b"\1" * 32))
-        found = count(app, coalition, work)
-    assert [one.split()[0] for one in found.lost] == ["sign-off", "letter"]
+        found = count(app, coalition, work, arrived)
+    assert [one.split()[0] for one in found.lost] == ["sign-off", "message", "letter"]
+    assert (len(found.doubled), found.repeated) == (1, 1)
     assert found.broken == ("the checkpoint over 3 entries is of another log",)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="processes are found in /proc")
-def test_processes_killed_on_sqlite() -> None:
+@ON_BOTH
+def test_processes_are_killed(kind: str) -> None:
     tool("nginx")
     kills = 500 if SOAK else 3
-    killed, work, found = kill.campaign("sqlite", kills, letters=20 if SOAK else 1)
+    killed, work, found = kill.campaign(kind, kills, letters=20 if SOAK else 1)
     print(killed, work, found, sep="\n")
     assert killed.total() == kills
     assert found.is_clean, found
 
 
 @pytest.mark.postgres
-def test_the_database_is_lost() -> None:
+@pytest.mark.parametrize("silent", [True, False] if SOAK else [True])
+def test_the_standby_is_lost_and_then_the_primary(silent: bool) -> None:
     tool("nginx")
     tool("minio")
-    away, work, found = failover.campaign(5 if SOAK else 1)
-    print(f"answers again {away:.1f} s after the promotion", work, found, sep="\n")
-    assert work.again, "nobody noticed that the database was gone"
+    outage, work, found = failover.campaign(5 if SOAK else 2, silent=silent and hosts.may_have_hosts())
+    print(outage, work, found, sep="\n")
     assert found.is_clean, found
-    assert away < 15
+    assert outage.away <= failover.LONGEST
+
+
+@ON_BOTH
+def test_the_disk_is_full(kind: str) -> None:
+    tool("nginx")
+    if not full_disk.may_have_a_disk():
+        pytest.skip("a file system of its own needs root’s rights")
+    refused, work, found = full_disk.campaign(kind, 5 if SOAK else 1)
+    print(f"{refused} refused", work, found, sep="\n")
+    assert refused
+    assert found.is_clean, found
 
 
 @pytest.mark.postgres
@@ -82,4 +101,20 @@ def test_many_at_once() -> None:
     assert not work.again
     assert found.is_clean, found
     assert 429 in answers, "whoever guesses passwords is not held up"
-    assert troubled.times
+    assert troubled.ms(0.5) < 1000  # the script judges 19 of 20; here other tests may be running
+
+
+@pytest.mark.postgres
+def test_nobody_is_turned_away_while_nodes_take_over_a_new_version() -> None:
+    tool("nginx")
+    with load.portal(8) as people, people.working() as work:
+        topology = people.topology
+        people.await_everybody()
+        for name in ("web1", "web2"):
+            master = topology.processes[name]
+            before = set(children(master.pid))
+            master.send_signal(signal.SIGHUP)
+            wait(name, lambda before=before: not before & topology.living())
+            people.await_everybody()
+    print(work)
+    assert not work.again

@@ -1,8 +1,9 @@
-"""Writing to the disk fails, or the disk is full: refusals are clear, reading goes on, nothing acknowledged is lost.
+"""Writing to the disk fails: refusals are clear, reading goes on, nothing acknowledged is lost.
 
-It goes on until 10,000 acts have met a write or fsync that failed.
+With RENSHO_SOAK=yes it goes on until 10,000 acts have met a write or fsync that failed.
 """
 
+import os
 import time
 from datetime import UTC, datetime, timedelta
 
@@ -19,7 +20,7 @@ from tests.faults.disks import BROKEN, FULL, KEEPING, WRITING, Browser, Place, W
 from tests.signoffs.conftest import stage_of
 
 __all__ = ["stage_of"]
-WANTED = 10_000
+WANTED = 10_000 if os.environ.get("RENSHO_SOAK") else 50
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3_600)]
 
 

@@ -1,0 +1,101 @@
+"""The disk runs full while eight people sign, and is cleared again: ``python -m tests.faults.full_disk --database sqlite``.
+
+It is a small file system of its own, with database, files, keys and logs on it. Needs root, to mount it.
+"""
+
+import argparse
+import errno
+import logging
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from deploy.loopback import Topology, program, wait
+from tests.faults.at_work import Count, People, Work, count, finish, in_inboxes
+from tests.faults.coalition import assemble, at_a_node
+
+NODES = ("web1", "web2", "worker1")
+
+
+@contextmanager
+def small_disk() -> Iterator[Path]:
+    """A folder that holds 300 MB. Raises `subprocess.CalledProcessError` for who may not mount."""
+    with tempfile.TemporaryDirectory(prefix="rensho-") as name:
+        subprocess.run([program("mount"), "-t", "tmpfs", "-o", "size=300m", "tmpfs", name], check=True)
+        try:
+            yield Path(name)
+        finally:
+            subprocess.run([program("umount"), "--lazy", name], check=True)
+
+
+def may_have_a_disk() -> bool:
+    """Whether this machine lets us mount one; a container's root often may not."""
+    try:
+        with small_disk():
+            return True
+    except (OSError, subprocess.CalledProcessError):
+        return False
+
+
+@contextmanager
+def full(disk: Path) -> Iterator[None]:
+    """Within, a file has all the room that was left."""
+    with tempfile.TemporaryFile(dir=disk, buffering=0) as ballast:
+        try:
+            while ballast.write(bytes(1 << 20)):
+                pass
+        except OSError as error:
+            if error.errno != errno.ENOSPC:
+                raise
+        yield
+
+
+def campaign(database: str, times: int) -> tuple[int, Work, Count]:
+    """How many sign-offs were refused for want of room; what was acknowledged; what of it is there."""
+    kind = "sqlite" if database == "sqlite" else "postgres"
+    settings = {"RENSHO_LOG": "json", "RENSHO_METRICS_TOKEN": "t" * 40}  # these write to the disk too
+    with (
+        small_disk() as disk,
+        Topology(disk, NODES, kind, apart=False, settings=settings) as topology,
+        at_a_node(topology) as app,
+    ):
+        coalition = assemble(app.extensions["rensho-house"], companies=8, letters=2)
+        people, refused = People(topology, app, coalition), 0
+        with people.working(pause=0.3, between_letters=None) as work:
+            people.await_everybody()
+            read, processes = people.reader(), topology.living()
+            for _ in range(times):
+                with full(disk):
+                    people.issue_the_rest()
+                    refused += people.await_refusals("no room")
+                    read()
+                people.await_everybody()
+                wait("the portal", topology.answers)
+                people.await_the_worker()
+            assert topology.living() == processes, "a process has died"
+        for node in NODES:
+            topology.kill(node)
+        finish(app)
+        return refused, work, count(app, coalition, work, in_inboxes(disk))
+
+
+def main() -> int:
+    """Run it and print what came of it; 1 where anything was lost or doubled."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--database", choices=("sqlite", "postgres"), default="sqlite")
+    parser.add_argument("--times", type=int, default=5)
+    given = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
+    logging.getLogger("portal.db").setLevel(logging.CRITICAL)  # that the disk is full is what is tried
+    refused, work, found = campaign(given.database, given.times)
+    print(f"full {given.times} times on {given.database}: {refused} sign-offs refused in words, pages and the check "
+          f"of a letter answered, nothing started anew\n{work}\n{found}")  # fmt: skip
+    return 0 if found.is_clean else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
