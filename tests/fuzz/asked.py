@@ -302,6 +302,10 @@ def change(draft: Draft, known: Known, draw: Random) -> None:
 # --- over the line --------------------------------------------------------------------------------
 
 
+LONGEST_TARGET: Final = 8_190
+"""The longest request line that gunicorn can be told to take; as it comes, it takes half as much."""
+
+
 def sent(draft: Draft, draw: Random) -> Asked:
     """The draft as bytes."""
     kind, body = _written(draft, draw)
@@ -313,7 +317,7 @@ def sent(draft: Draft, draw: Random) -> Asked:
     if draft.cookie:
         cookie = octets(draft.cookie).decode("latin-1")
         headers["Cookie"] = "rensho=" + "".join(c for c in cookie if c >= " " and c != "\x7f")
-    return Asked(draft.method, target, tuple(headers.items()), body)
+    return Asked(draft.method, target[:LONGEST_TARGET], tuple(headers.items()), body)
 
 
 def _written(draft: Draft, draw: Random) -> tuple[str, bytes]:
