@@ -12,6 +12,7 @@ A valid signature alone does not: without a proof the verdict is *unknown*, and 
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Mapping
@@ -129,6 +130,7 @@ def verify_in_subprocess(
             input=json.dumps(request).encode(),
             capture_output=True,
             cwd=_ROOT,
+            env=_environment(),
             timeout=seconds + 5,
             check=True,
         )
@@ -140,6 +142,15 @@ def verify_in_subprocess(
         steps = [Step(name, Outcome.not_possible, reason) for name in list(StepName)[1:]]
         facts, is_ours = {}, False
     return _concluded(digest, register, steps, {**facts, "size": size}, is_ours=is_ours)
+
+
+def _environment() -> dict[str, str]:
+    """For the child: none of the portal's settings, among which are secrets, and no certificate authority.
+
+    It trusts none but the one that it is given; a library would read them all, for a fifth of its start.
+    """
+    own = {name: value for name, value in os.environ.items() if not name.startswith(("RENSHO_", "DATABASE_"))}
+    return own | {"SSL_CERT_FILE": os.devnull}
 
 
 def _digest_of_file(path: Path) -> str:

@@ -11,6 +11,8 @@ import json
 import resource
 import sys
 
+from portal.kernel.collecting import no_search_for_cycles
+
 
 def _limit(seconds: int, megabytes: int) -> None:
     """Set the limits before anything of the file is touched; what a system does not know is left out."""
@@ -31,10 +33,11 @@ def main() -> None:
     request = json.load(sys.stdin)
     # The answer goes through a pipe, which RLIMIT_FSIZE does not touch.
     _limit(request["seconds"], request["megabytes"])
-    from portal.letters.verification import answer
+    with no_search_for_cycles():
+        from portal.letters.verification import answer
 
-    module, _, name = request["render"].partition(":")
-    render = getattr(importlib.import_module(module), name)
+        module, _, name = request["render"].partition(":")
+        render = getattr(importlib.import_module(module), name)
     json.dump(answer(request, render), sys.stdout)
 
 

@@ -3,6 +3,7 @@
 import io
 import json
 import random
+import subprocess
 import zlib
 from dataclasses import dataclass
 
@@ -521,6 +522,17 @@ def test_the_child_says_the_same(tmp_path):
     register = register_of(data, projection)
     assert in_child(good, proof, register=register).steps[0].outcome is Outcome.passed
     assert in_child(bad, proof, register=register).failed[0] is S.register
+
+
+def test_the_child_is_not_given_the_portals_secrets(tmp_path, monkeypatch):
+    for name in ("RENSHO_SECRET_KEY", "DATABASE_URL"):
+        monkeypatch.setenv(name, "hush")
+    given, run = [], subprocess.run
+    monkeypatch.setattr(subprocess, "run", lambda *words, **kw: given.append(kw["env"]) or run(*words, **kw))
+    data, _, _, proof = sealed_letter()
+    (tmp_path / "letter.pdf").write_bytes(data)
+    assert in_child(tmp_path / "letter.pdf", proof).genuine
+    assert "hush" not in given[-1].values()
 
 
 @pytest.mark.asvs("15.2.2", "16.5.3")
