@@ -160,7 +160,13 @@ class Mail:
     to: str
     subject: str
     at: datetime | None
-    text: str
+    path: Path
+
+    @property
+    def text(self) -> str:
+        """Its text. The list has none: for 200 messages that took longer than all else of the page."""
+        body = BytesParser(policy=policy.default).parsebytes(self.path.read_bytes()).get_body(("plain",))
+        return "" if body is None else str(body.get_content())
 
 
 def for_this_machine() -> Settings:
@@ -189,11 +195,8 @@ def _from_this_machine() -> bool:
 
 
 def _mail(path: Path) -> Mail:
-    message = BytesParser(policy=policy.default).parsebytes(path.read_bytes())
-    assert isinstance(message, EmailMessage)
-    body = message.get_body(("plain",))
-    text = body.get_content() if body is not None else ""
-    return Mail(path.stem, str(message["To"]), str(message["Subject"]), _sent(message), text)
+    message = BytesParser(policy=policy.default).parsebytes(path.read_bytes(), headersonly=True)
+    return Mail(path.stem, str(message["To"]), str(message["Subject"]), _sent(message), path)
 
 
 def _sent(message: EmailMessage) -> datetime | None:
