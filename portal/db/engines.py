@@ -41,10 +41,10 @@ class Limits:
 
     def sql(self) -> str:
         """The statement that puts them in force for a connection."""
+        line = (f"SET tcp_{name.removeprefix('tcp_')} = {value}" for name, value in _LOST_LINE.items())
         return (
             f"SET statement_timeout = '{self.statement}s'; SET lock_timeout = '{self.lock}s'; "
-            f"SET idle_in_transaction_session_timeout = '{self.idle}s'; "
-            "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3"
+            f"SET idle_in_transaction_session_timeout = '{self.idle}s'; {'; '.join(line)}"
         )
 
 
@@ -55,8 +55,8 @@ _LOST_LINE: Final = {
     "keepalives_idle": 3, "keepalives_interval": 1, "keepalives_count": 4, "tcp_user_timeout": 7_000,
 }  # fmt: skip
 """In libpq's words: a server that fell silent is given up after 7 seconds, not after a quarter of an hour or
-more; one that only takes long still answers the probes. `Limits.sql` has the server do the like, lest a node
-that is gone keeps its locks."""
+more; one that only takes long still answers the probes. `Limits.sql` has the server do the same: a node
+that is gone may hold the head of the log, for which all writers wait."""
 
 
 _JUST_NOW: Final = 0.5

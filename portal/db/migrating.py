@@ -23,7 +23,7 @@ _IN_USE: Final = {"55P03", "40P01"}  # lock not available, deadlock
 _PAUSE: Final = 10.0
 _AS_LONG_AS_IT_TAKES = (
     "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; "
-    "SET LOCAL idle_in_transaction_session_timeout = 0"
+    "SET LOCAL idle_in_transaction_session_timeout = 0; SET LOCAL tcp_user_timeout = 0"
 )
 
 
