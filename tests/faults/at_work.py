@@ -2,6 +2,7 @@
 
 import random
 import re
+import sys
 import threading
 import time
 from collections import Counter
@@ -76,7 +77,11 @@ class People:
     def browser(self, who: int | None = None) -> Browser:
         """A browser of the signatory with this number; None: of staff."""
         seated = self.coalition.staff if who is None else self.coalition.signatories[who]
-        return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, seated))
+        # Each company from an address of its own: a code whose check was cut off counts as a wrong one there.
+        address = (
+            f"127.0.{1 + who // 250}.{1 + who % 250}" if who is not None and sys.platform == "linux" else ""
+        )
+        return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, seated), address=address)
 
     @contextmanager
     def working(self, *, pause: float = 0.0, between_letters: float | None = 1.0) -> Iterator[Work]:
@@ -102,6 +107,7 @@ class People:
             for thread in threads:
                 thread.join(2 * PATIENCE)
             if self.work.broken:  # the reason, also where somebody waits in vain for those who gave up
+                self.work.broken[0].add_note(str(self.work))
                 raise self.work.broken[0]
             assert not any(thread.is_alive() for thread in threads), "somebody waits without end"
 
@@ -118,6 +124,11 @@ class People:
         """Until each signatory has had a sign-off acknowledged from now on; how many seconds that took."""
         now, numbers = time.monotonic(), range(len(self.coalition.signatories))
         return wait("everybody", lambda: all(self.work.heard.get(one, 0) > now for one in numbers), PATIENCE)
+
+    def await_staff(self) -> None:
+        """Until one more letter is issued, if any is left."""
+        wanted = min(len(self.work.issued) + 1, len(self.coalition.letters))
+        wait("staff", lambda: len(self.work.issued) >= wanted, PATIENCE)
 
     def reader(self) -> Callable[[], float]:
         """For a time in which nothing can be written: what has staff load pages and a stranger check a letter.

@@ -42,6 +42,8 @@ class Browser:
     trust: ssl.SSLContext
     cookie: str
     seconds: float = 30
+    address: str = ""
+    """From which address of this machine it comes; empty: any."""
     _line: http.client.HTTPSConnection | None = None
 
     def get(self, path: str) -> Answered:
@@ -69,8 +71,9 @@ class Browser:
             there = urlsplit(self.url)
             assert there.hostname
             self._line = http.client.HTTPSConnection(
-                there.hostname, there.port, timeout=self.seconds, context=self.trust
-            )
+                there.hostname, there.port, timeout=self.seconds, context=self.trust,
+                source_address=(self.address, 0) if self.address else None,
+            )  # fmt: skip
         headers = {"Cookie": f"__Host-rensho={self.cookie}", "Origin": self.url, "Referer": self.url + path}
         if body is not None:
             headers["Content-Type"] = kind
@@ -156,8 +159,10 @@ class Unacknowledged(Exception):  # noqa: N818 - it reads as what happened
 
     def __init__(self, answer: Answered) -> None:
         problems = re.findall(
-            r'class="(?:error|note note-bad)[^>]*>(.*?)</(?:p|div|ul)>', answer.text, re.DOTALL
+            r'(?:class="error[^>]*>.*?</p>|class="note note-bad.*?</div>)', answer.text, re.DOTALL
         )
-        said = re.sub(r"<[^>]*>|\s+", " ", " ".join(problems) or answer.text.partition("<main")[2])
+        said = re.sub(
+            r"<[^>]*>|\s+", " ", " ".join(f"<{one}" for one in problems) or answer.text.partition("<main")[2]
+        )
         super().__init__(f"{answer.status} {answer.location} {' '.join(said.split())[:300]}")
         self.answer = answer

@@ -141,8 +141,9 @@ def campaign(cuts: int, *, seconds: float, letters: int, seed: int = 0) -> tuple
                 with topology.cut(host):
                     time.sleep(length)
                 pulled.append(f"{host} {length:.0f} s")
-                back = wait("the portal", topology.answers, 90)
-                pulled[-1] += f" (all well after {back:.1f} s)"
+                pulled[-1] += f" (everybody had signed {people.await_everybody():.1f} s later)"
+                wait("the portal", topology.answers, 90)
+                people.await_staff()
                 people.await_the_worker()
         for node in NODES:
             topology.kill(node)
