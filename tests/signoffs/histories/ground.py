@@ -169,6 +169,7 @@ class Ground(db.Database):
 
     def __init__(self, database: db.Database, connection) -> None:
         self.url, self.is_sqlite = database.url, database.is_sqlite
+        self.lacks_standby = False
         self.write = self.read = connection
         self.reads = 0
         self.sessions = sessionmaker(
