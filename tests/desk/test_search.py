@@ -94,9 +94,9 @@ def set_world() -> World:
                     sa.text("UPDATE campaign SET search_key = :k WHERE id = :i"),
                     {"k": stored([f"{title}の案件"]), "i": campaign},
                 )
-            insert(
-                session, "exhibit", campaign_id=campaign, number=7, title={"ja": f"{title}の証拠"}, note={}
-            )
+            # Its file's name is searched too: one that is made up has digits, and now and then "100" among them.
+            named = {"title": {"ja": f"{title}の証拠"}, "note": {}, "file_name": "a.png"}
+            insert(session, "exhibit", campaign_id=campaign, number=7, **named)
             letter = ids["letter" if title == OWN else "hidden_letter"]
             insert(
                 session,
