@@ -170,11 +170,10 @@ class Ground:
             seats[person].add(member)
         return {person for person, at in seats.items() if at <= set(members)}
 
-    def seen_of_others(self, answer: bytes, asked: bytes) -> list[str]:
-        """What is in *answer* of other companies, but for what the request itself named."""
+    def seen_of_others(self, answer: bytes) -> list[str]:
+        """What is in *answer* of other companies."""
         words = {word.decode() for word in _TELLING.findall(answer)}
-        found = {word for word in words if word.startswith("hush") or word in self.secrets}
-        return sorted(word for word in found if word.encode() not in asked)
+        return sorted(word for word in words if word.startswith("hush") or word in self.secrets)
 
     # --- what others' rows are ----------------------------------------------------------------------
 

@@ -12,6 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from itertools import filterfalse
 from random import Random
 from typing import Any, Final
 from urllib.parse import unquote_to_bytes, urlsplit
@@ -153,17 +154,14 @@ class Question:
     whose: str
     draft: Draft
     asked: Asked
-    typed: bytes = b""
-    """What the form held whose effect this request looks at."""
+    before: Question | None = None
+    """The form whose effect this request looks at."""
 
-    @property
-    def everything(self) -> bytes:
-        """All that the request holds: an answer may repeat it."""
-        return (
-            self.typed
-            + unquote_to_bytes(self.asked.target.replace("+", " "))
-            + unquote_to_bytes(self.asked.body.replace(b"+", b" "))
-        )
+    def names(self, word: str) -> bool:
+        """Whether the request holds it, or the form before did: an answer may repeat that."""
+        parts = (self.asked.target.encode(), self.asked.body)
+        is_here = any(word.encode() in unquote_to_bytes(part) for part in parts)
+        return is_here or (self.before is not None and self.before.names(word))
 
     def __str__(self) -> str:
         return f"{self.number} {self.draft.method} {self.endpoint} as {self.persona} ({self.whose}): {'; '.join(self.draft.said)}"
@@ -220,7 +218,7 @@ def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, 
     if _succeeds(one.draft.method, answer) and _is_refused(ground, one) and not _is_idle(ground, one, answer):
         yield "bypass", one.endpoint, f"{answer.status}, where the table refuses"
     if one.persona not in STAFF_ALONE:
-        for secret in ground.seen_of_others(answer.body, one.everything):
+        for secret in filterfalse(one.names, ground.seen_of_others(answer.body)):
             yield (
                 "another company's",
                 f"{one.endpoint} {secret if secret.startswith('hush') else 'id'}",
@@ -330,7 +328,7 @@ def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, s
             "own",
             draft,
             Asked("GET", address, headers, b""),
-            one.everything,
+            one,
         )
         shown = send(ground, looked.asked, int(one.number.partition(":")[2]), errors)
         seen.note(shown, str(looked))
