@@ -15,7 +15,6 @@ from typing import Any, Final, TypeVar
 
 from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.reader import PdfFileReader
-from pyhanko.sign.fields import MDPPerm
 
 from portal.kernel.sentence import Sentence, say
 from portal.paper.pictures import GREY, PALETTE, RGB, Image, Photograph, Picture
@@ -70,6 +69,8 @@ class SealedPdf:
         return _guarded(lambda: self._seal_problem(byte_range))
 
     def _seal_problem(self, byte_range: tuple[int, int, int, int]) -> Sentence | None:
+        from pyhanko.sign.fields import MDPPerm  # a third of the start of a check; most files are not signed
+
         found = self._reader.embedded_signatures
         if len(found) != 1 or tuple(int(number) for number in found[0].byte_range) != byte_range:
             return say("The signature in the file’s form is not the one that was checked.")
