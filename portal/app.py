@@ -251,6 +251,7 @@ def _hand_down(app: Flask) -> None:
         "rensho-token-state": _token_state,
         "rensho-keep-language": _keep_language,
         "rensho-calendar": _calendar,
+        "rensho-kept": _kept,
         "rensho-described-exhibits": described,
     }
 
@@ -420,7 +421,7 @@ def _sweeping(house: House) -> list[Periodic]:
     from portal.works import service as works
 
     def sweep(act: Act, _payload: Mapping[str, Any]) -> None:
-        errands.sweep(act, house.passing)
+        errands.sweep(act, house.passing, kept=_kept("files"))
         db.run(works.sweep, act)
 
     def forget(act: Act, _payload: Mapping[str, Any]) -> None:
@@ -451,7 +452,9 @@ def _sweeping(house: House) -> list[Periodic]:
     return [
         Periodic("drafting.sweep", hour, forget_word_files, _now_and_then(hour, word_files.is_past)),
         Periodic("files.sweep", day, sweep_files, _now_and_then(hour, house.files.may_have_orphans)),
-        Periodic("errands.sweep", hour, sweep, partial(db.read, errands.is_past)),
+        Periodic(
+            "errands.sweep", hour, sweep, lambda act: db.read(errands.is_past, act, kept=_kept("files"))
+        ),
         Periodic("desk.forget", hour, forget, partial(db.read, forgetting.is_due)),
         Periodic("members.remind", timedelta(minutes=10), remind, is_due),
         Periodic("signoffs.remind", timedelta(minutes=10), remind_of_votes, is_vote_due),
@@ -500,6 +503,13 @@ def _calendar() -> str:
     """How Japanese dates are counted for whoever did not choose."""
     _read_association()
     return str(g.association_calendar)
+
+
+def _kept(key: str) -> timedelta:
+    """For how long the association keeps things of a kind (`portal.desk.keeping`)."""
+    from portal.desk import forgetting
+
+    return db.read(forgetting.periods, system_act(datetime.now(UTC)))[key]
 
 
 def _keep_language(act: Act, language: str) -> None:

@@ -112,11 +112,14 @@ def init_(admin: str | None, name: str) -> None:
 @group.command("worker")
 @click.option("--once", is_flag=True, help="do what is due now, then stop")
 @click.option("--again", is_flag=True, help="first have the jobs that were given up begun anew")
-def worker(once: bool, again: bool) -> None:
+@click.option("--drop", is_flag=True, help="first forget the jobs that were given up; they stay undone")
+def worker(once: bool, again: bool, drop: bool) -> None:
     """Deliver messages, seal letters, close rounds, sign checkpoints; until stopped."""
     _require_database()
     if again:
         db.run(queue.try_again, system_act(datetime.now(UTC)))
+    if drop:
+        db.run(queue.dismiss, system_act(datetime.now(UTC)))
     if once:
         current_app.extensions["rensho-worker"]().drain()
         return

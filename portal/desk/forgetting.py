@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from datetime import timedelta
 
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.desk.keeping import kept_for
+from portal.desk.keeping import CHOSEN, kept_for
 from portal.identity import service as identity
 from portal.kernel.act import Act
 from portal.members import forgetting as registry
@@ -16,28 +16,29 @@ from portal.members import service as members
 from portal.notifications import outbox
 
 
-def _settings(session: Session, act: Act) -> Mapping[str, Any]:
+def periods(session: Session, act: Act) -> Mapping[str, timedelta]:
+    """For how long the association keeps things, by the keys of `portal.desk.keeping`."""
     association = members.find_association(session, act)
-    return association.settings if association else {}
+    return {one.key: kept_for(one.key, association.settings if association else {}) for one in CHOSEN}
 
 
 def is_due(session: Session, act: Act) -> bool:
     """Whether there may be something to delete: a look that an idle worker can afford."""
-    chosen = _settings(session, act)
+    kept = periods(session, act)
     return (
-        identity.is_past(session, act)
-        or outbox.has_past(session, before=act.at - kept_for("mails", chosen))
-        or registry.has_over(session, before=act.at - kept_for("invitations", chosen))
+        identity.is_past(session, act, sessions_kept=kept["sessions"])
+        or outbox.has_past(session, before=act.at - kept["mails"])
+        or registry.has_over(session, before=act.at - kept["invitations"])
     )
 
 
 def forget(session: Session, act: Act) -> Mapping[str, int]:
     """Delete what is due; how many of what, by `portal.desk.keeping`. The log says so too."""
-    chosen = _settings(session, act)
+    kept = periods(session, act)
     counts = {
-        **identity.sweep(session, act),
-        "mails": outbox.forget(session, before=act.at - kept_for("mails", chosen)),
-        "invitations": registry.forget_over(session, before=act.at - kept_for("invitations", chosen)),
+        **identity.sweep(session, act, sessions_kept=kept["sessions"], events_kept=kept["account_events"]),
+        "mails": outbox.forget(session, before=act.at - kept["mails"]),
+        "invitations": registry.forget_over(session, before=act.at - kept["invitations"]),
     }
     found = {key: count for key, count in counts.items() if count}
     if found:

@@ -1,8 +1,8 @@
 """What the portal keeps of people, why, and for how long: one table. Pure.
 
-The page *What is kept about people*, the worker that deletes what is due, and the settings read it. Periods
-that follow from what a thing is for are fixed; where law leaves a choice, the association's staff chooses
-between two limits. (GDPR Art. 5(1)(e), 13(2)(a); 個人情報の保護に関する法律 第22条.)
+The page *What is kept about people*, the worker that deletes what is due, and the settings read it. Of all
+that is deleted after a time the association's staff chooses the period, between two limits that follow from
+what the thing is for. (GDPR Art. 5(1)(e), 13(2)(a); 個人情報の保護に関する法律 第22条.)
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ class Kind:
     """One kind of data about people.
 
     ``days`` after its time the worker deletes it; None: it stays, and ``until`` says for how long.
-    ``choice``: the fewest and the most days that staff may choose; None: the period is fixed.
+    ``choice``: the fewest and the most days that staff may choose in place of ``days``.
     """
 
     key: str
@@ -69,18 +69,21 @@ KINDS: Final = (
         say("Browsers that were signed in, with their network address"),
         say("So that you can see and end them"),
         days=30,
+        choice=(1, 365),
     ),
     Kind(
         "account_events",
         say("Sign-ins, failed ones too, and changes of an account, with the network address"),
         say("So that you notice when somebody else uses your account"),
         days=90,
+        choice=(30, 730),
     ),
     Kind(
         "files",
         say("Files that were made for you to download"),
         say("So that you can fetch them again"),
         days=7,
+        choice=(1, 30),
     ),
     Kind(
         "mails",
@@ -111,10 +114,10 @@ def kind_of(key: str) -> Kind:
 def kept_days(key: str, settings: Mapping[str, Any]) -> int:
     """For how many days things of a kind are kept, as the association's *settings* have it."""
     kind = kind_of(key)
-    if kind.days is None:
+    if kind.days is None or kind.choice is None:
         raise ValueError(f"{key} is not deleted after a time")
     chosen = settings.get(kind.setting)
-    if kind.choice is None or not isinstance(chosen, int):
+    if not isinstance(chosen, int):
         return kind.days
     fewest, most = kind.choice
     return min(max(chosen, fewest), most)

@@ -21,7 +21,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.errands import ending
 from portal.errands.model import ERRAND_MOVES, Errand, ErrandState
-from portal.errands.values import KEPT, File
+from portal.errands.values import File
 from portal.jobs.worker import Handler
 from portal.kernel.act import Act, Role, system_act
 from portal.kernel.errors import Busy, Conflict, Refused
@@ -34,6 +34,8 @@ TRIES: Final = 3
 """How often an errand is begun before it is given up: it may be what kills its workers."""
 SECOND: Final = 1.0
 """Progress is written at most so often (seconds): each time is a transaction."""
+GIVEN_KEPT: Final = timedelta(days=7)
+"""For how long after its end the file stays that an errand has read."""
 SWEPT: Final = timedelta(days=30)
 """When nothing is left of an errand that ended."""
 
@@ -250,29 +252,35 @@ def teller() -> Handler:
 # --- sweeping -------------------------------------------------------------------------------------
 
 
-def sweep(act: Act, files: Files) -> None:
-    """Remove passing files whose time is over, then errands that ended long ago."""
-    for digest in db.read(_over, act):
+def sweep(act: Act, files: Files, *, kept: timedelta) -> None:
+    """Remove passing files whose time is over, then errands that ended long ago.
+
+    *kept*: for how long a file that was made can be downloaded, at most `SWEPT`.
+    """
+    for digest in db.read(_over, act, kept):
         files.remove(digest)
-    db.run(_forget, act)
+    db.run(_forget, act, kept)
 
 
-def is_past(session: Session, act: Act) -> bool:
+def is_past(session: Session, act: Act, *, kept: timedelta) -> bool:
     """Whether `sweep` may find something: a look."""
-    return session.scalar(sa.select(Errand.id).where(Errand.ended_at < act.at - KEPT).limit(1)) is not None
+    past = Errand.ended_at < act.at - min(kept, GIVEN_KEPT)
+    return session.scalar(sa.select(Errand.id).where(past).limit(1)) is not None
 
 
-def _over(session: Session, act: Act) -> tuple[str, ...]:
-    """Files that only errands refer to whose seven days are over (but that are not forgotten yet)."""
-    past = Errand.ended_at < act.at - KEPT
-    found: set[str] = set()
-    for column in (Errand.given, Errand.file_digest):
-        found |= set(session.scalars(sa.select(column).where(past, column.is_not(None))))
-    needed = sa.or_(Errand.ended_at.is_(None), Errand.ended_at >= act.at - KEPT)
-    for column in (Errand.given, Errand.file_digest):
-        found -= set(session.scalars(sa.select(column).where(needed, column.is_not(None))))
-    return tuple(sorted(digest for digest in found if digest))
+def _over(session: Session, act: Act, kept: timedelta) -> tuple[str, ...]:
+    """Files that errands refer to, but only those for which their time is over."""
+    over, needed = set[str | None](), set[str | None]()
+    for column, period in ((Errand.given, GIVEN_KEPT), (Errand.file_digest, kept)):
+        for digest, ended_at in session.execute(
+            sa.select(column, Errand.ended_at).where(column.is_not(None))
+        ):
+            (over if ended_at is not None and ended_at < act.at - period else needed).add(digest)
+    return tuple(sorted(digest for digest in over - needed if digest))
 
 
-def _forget(session: Session, act: Act) -> None:
+def _forget(session: Session, act: Act, kept: timedelta) -> None:
     session.execute(sa.delete(Errand).where(Errand.ended_at < act.at - SWEPT))
+    # Or it would be offered again, were a longer period chosen.
+    removed = Errand.ended_at < act.at - kept, Errand.file_digest.is_not(None)
+    session.execute(sa.update(Errand).where(*removed).values(file_digest=None))

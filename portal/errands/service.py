@@ -12,7 +12,7 @@ from portal import db
 from portal.errands.doing import Doing, Ending, Files, Progress, Stopped, Work, doer, is_past, sweep, teller
 from portal.errands.ending import TELL, finish
 from portal.errands.model import ERRAND_MOVES, LONGEST_KEY, Errand, ErrandState
-from portal.errands.values import KEPT, ErrandView, File, Onward, Step, Unit, view_of
+from portal.errands.values import ErrandView, File, Onward, Step, Unit, view_of
 from portal.jobs import queue
 from portal.kernel.act import Act, Permission, new_id, require
 from portal.kernel.digest import digest_of
@@ -21,7 +21,7 @@ from portal.kernel.sentence import Sentence, say
 from portal.kernel.states import move
 
 __all__ = [
-    "DO", "KEPT", "TELL", "Doing", "Ending", "ErrandState", "ErrandView", "File", "Files", "Onward",
+    "DO", "TELL", "Doing", "Ending", "ErrandState", "ErrandView", "File", "Files", "Onward",
     "Progress", "Step", "Stopped", "Unit", "Work", "ask", "by_key", "cancel", "doer", "errand", "file_of",
     "finish", "follow", "is_past", "mine", "seen", "sweep", "teller", "unseen",
 ]  # fmt: skip
@@ -174,12 +174,12 @@ def by_key(session: Session, key: str) -> ErrandView | None:
 
 
 def file_of(session: Session, act: Act, *, errand_id: str) -> File:
-    """The file that the errand made. Raises `NotFound` where there is none, or its seven days are over."""
+    """The file that the errand made. Raises `NotFound` where there is none, or its time is over."""
     found = view_of(_own(session, act, errand_id))
-    if found.file is None:
+    if not found.made_a_file:
         raise NotFound
-    if not found.has_file(act.at):
-        raise NotFound(say("The file was kept for seven days. Ask for it again."))
+    if found.file is None:
+        raise NotFound(say("The file is no longer kept. Ask for it again."))
     return found.file
 
 

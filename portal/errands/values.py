@@ -13,8 +13,6 @@ from portal.errands import timeleft
 from portal.errands.model import Errand, ErrandState
 from portal.kernel.sentence import Sentence, from_json
 
-KEPT: Final = timedelta(days=7)
-"""How long the file of an errand can be downloaded."""
 QUIET: Final = timedelta(seconds=90)
 """A running errand that gave no word for so long has lost its worker; another takes it up."""
 
@@ -77,6 +75,8 @@ class ErrandView:
     said: Sentence | None
     onward: Onward | None
     file: File | None
+    made_a_file: bool
+    """Also once its time is over, and ``file`` is None."""
     can_cancel: bool
     tells: bool
     payload: Mapping[str, Any]
@@ -119,15 +119,6 @@ class ErrandView:
             and now - self.progressed_at > QUIET
         )
 
-    def has_file(self, now: datetime) -> bool:
-        """Whether its file can be downloaded still."""
-        return self.file is not None and self.ended_at is not None and now - self.ended_at <= KEPT
-
-    @property
-    def kept_until(self) -> datetime | None:
-        """Until when its file can be downloaded."""
-        return None if self.ended_at is None else self.ended_at + KEPT
-
 
 def view_of(row: Errand) -> ErrandView:
     """The row as others see it."""
@@ -141,5 +132,6 @@ def view_of(row: Errand) -> ErrandView:
         step=row.step, done=row.done, total=row.total, asked_at=row.asked_at, begun_at=row.begun_at,
         progressed_at=row.progressed_at, ended_at=row.ended_at, seen_at=row.seen_at,
         said=from_json(row.said) if row.said else None, onward=onward or None, file=file,
-        can_cancel=row.can_cancel, tells=row.tells, payload=row.payload,
+        made_a_file=row.file_name is not None, can_cancel=row.can_cancel, tells=row.tells,
+        payload=row.payload,
     )  # fmt: skip

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from datetime import timedelta
 from typing import cast
 
 from flask import Blueprint, current_app, g, render_template, request, send_file, session
@@ -51,9 +52,8 @@ def counts(errand: ErrandView) -> Sentence | None:
 @route(bp, "/work", Permission.errand_use)
 def index() -> ResponseReturnValue:
     """What one has asked for of late."""
-    act = current_act()
     return render_template(
-        "errands/index.html", errands=db.read(service.mine, act), states=STATE_WORDS, now=act.at
+        "errands/index.html", errands=db.read(service.mine, current_act()), states=STATE_WORDS
     )
 
 
@@ -62,7 +62,10 @@ def show(errand_id: str) -> ResponseReturnValue:
     """How far it is; after its end, what came of it and where it leads."""
     act = current_act()
     found = db.read(service.errand, act, errand_id=errand_id)
-    return render_template("errands/show.html", errand=found, states=STATE_WORDS, now=act.at)
+    kept: Callable[[str], timedelta] = current_app.extensions["rensho-kept"]
+    return render_template(
+        "errands/show.html", errand=found, states=STATE_WORDS, now=act.at, kept=kept("files")
+    )
 
 
 @route(bp, "/work/<errand_id>/file", Permission.errand_use)

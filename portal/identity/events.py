@@ -2,7 +2,8 @@
 
 Not from the log, which holds no personal data. Failed sign-ins are written for every address that was
 tried, with an account or without, by a hash: writing only those of accounts would tell, by the time it
-takes, which addresses have one. Kept for 90 days; what was tried on no account, for a day.
+takes, which addresses have one. Kept as long as the association chooses; what was
+tried on no account, for a day.
 """
 
 from __future__ import annotations
@@ -24,8 +25,8 @@ from portal.identity.people import own
 from portal.kernel.act import Act, new_id
 from portal.kernel.sentence import Sentence
 
-KEPT: Final = timedelta(days=90)
-"""How long one can read what happened."""
+FAMILIAR: Final = timedelta(days=90)
+"""For how long at most a place from which somebody signed in is no news to them."""
 KEPT_OF_NOBODY: Final = timedelta(days=1)
 SHOWN: Final = 200
 """Events on the page."""
@@ -92,14 +93,11 @@ def failed(session: Session, act: Act, *, email: str) -> None:
 
 
 def account_events(session: Session, act: Act) -> tuple[EventView, ...]:
-    """What happened with one's own account in the last 90 days, the newest first; at most `SHOWN`."""
+    """What happened with one's own account, as far as it is kept, the newest first; at most `SHOWN`."""
     person = session.get_one(Person, own(act))
     rows = session.scalars(
         sa.select(AccountEvent)
-        .where(
-            sa.or_(AccountEvent.person_id == person.id, AccountEvent.subject == subject_of(person.email)),
-            AccountEvent.at >= act.at - KEPT,
-        )
+        .where(sa.or_(AccountEvent.person_id == person.id, AccountEvent.subject == subject_of(person.email)))
         .order_by(AccountEvent.at.desc(), AccountEvent.id.desc())
         .limit(SHOWN)
     )
@@ -115,7 +113,7 @@ def account_events(session: Session, act: Act) -> tuple[EventView, ...]:
 def taken_back_since(
     person_id: sa.SQLColumnExpression[str | None], since: sa.SQLColumnExpression[datetime]
 ) -> sa.Exists:
-    """Whether what shuts an intruder out was done with the account; known during `KEPT`. For other rooms."""
+    """Whether what shuts an intruder out was done with the account; while that is kept. For other rooms."""
     kinds = (EventKind.password_reset, EventKind.disabled, EventKind.factors_forgotten)
     return sa.exists().where(
         AccountEvent.person_id == person_id, AccountEvent.kind.in_(kinds), AccountEvent.at >= since
@@ -129,7 +127,7 @@ def _sign_ins(session: Session, act: Act, person_id: str) -> list[tuple[str, str
             AccountEvent.person_id == person_id,
             AccountEvent.kind == EventKind.signed_in.value,
             AccountEvent.by_other.is_(False),
-            AccountEvent.at >= act.at - KEPT,
+            AccountEvent.at >= act.at - FAMILIAR,
         )
     )
     return [(throttle.network(address), device_key(agent)) for address, agent in rows]
@@ -146,11 +144,11 @@ def is_new_place(session: Session, act: Act, person_id: str) -> bool:
     return bool(before) and (here not in corners or device_key(act.user_agent) not in browsers)
 
 
-def sweep(session: Session, act: Act) -> int:
-    """Forget what is older than it is kept; how many events of accounts. Called once an hour."""
+def sweep(session: Session, act: Act, *, kept: timedelta) -> int:
+    """Forget what is older than it is *kept*; how many events of accounts. Called once an hour."""
     addresses = sa.select(Person.email)
     known = {subject_of(email) for email in session.scalars(addresses)}
-    past = sa.delete(AccountEvent).where(AccountEvent.at < act.at - KEPT).returning(AccountEvent.id)
+    past = sa.delete(AccountEvent).where(AccountEvent.at < act.at - kept).returning(AccountEvent.id)
     forgotten = len(session.scalars(past).all())
     tried = sa.select(AccountEvent.subject).where(
         AccountEvent.subject.is_not(None), AccountEvent.at < act.at - KEPT_OF_NOBODY

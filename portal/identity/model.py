@@ -208,7 +208,7 @@ class Throttle(Base):
 
 
 class AccountEvent(Base):
-    """Something that happened with an account, for its owner's eyes. Kept for 90 days."""
+    """Something that happened with an account, for its owner's eyes."""
 
     __tablename__ = "account_event"
 

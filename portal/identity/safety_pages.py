@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from datetime import timedelta
 from typing import Any, TypeVar
 
 from flask import Response, current_app, redirect, render_template, request, url_for
@@ -247,8 +248,9 @@ EVENT_WORDS: dict[identity.EventKind, Sentence] = {
 
 @route(bp, "/account/events", Permission.own_account_use)
 def account_events() -> ResponseReturnValue:
-    """What happened with one's own account in the last 90 days."""
+    """What happened with one's own account, as far as it is kept."""
+    kept: Callable[[str], timedelta] = current_app.extensions["rensho-kept"]
     return render_template(
         "identity/events.html", events=db.read(identity.account_events, current_act()),
-        event_words=EVENT_WORDS, days=identity.EVENTS_KEPT.days,
+        event_words=EVENT_WORDS, days=kept("account_events").days,
     )  # fmt: skip

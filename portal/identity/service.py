@@ -26,7 +26,6 @@ from portal.identity.arriving import (
 )
 from portal.identity.checking import SIGN_IN, Answer, ask, count_ask
 from portal.identity.demonstration import codes_of_now, give_app, seconds_left
-from portal.identity.events import KEPT as EVENTS_KEPT
 from portal.identity.events import EventKind, EventView, account_events, taken_back_since
 from portal.identity.events import note as note_event
 from portal.identity.factors import (
@@ -121,7 +120,6 @@ from portal.identity.sweeping import is_past, sweep
 
 __all__ = [
     "ABSOLUTE",
-    "EVENTS_KEPT",
     "IDLE",
     "OTHERS",
     "PREFERENCES",

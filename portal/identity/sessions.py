@@ -48,8 +48,6 @@ _UNDER_WAY: Final = timedelta(minutes=1)
 """How long after a change of the token a page may still be under way with the old one."""
 OTHERS: Final = "others"
 """What the proof is about for ending all sessions but one."""
-KEPT: Final = timedelta(days=30)
-"""Sessions that have ended are forgotten after this."""
 
 
 @dataclass(frozen=True)
@@ -340,9 +338,9 @@ def set_seat(session: Session, act: Act, *, session_id: str, seat_id: str) -> En
     return _with_another_token(session, act, row)
 
 
-def sweep(session: Session, act: Act) -> int:
-    """Forget sessions that ended more than `KEPT` ago, with their proofs; how many. Called once an hour."""
-    past = act.at - KEPT
+def sweep(session: Session, act: Act, *, kept: timedelta) -> int:
+    """Forget sessions that ended longer ago than they are *kept*, with their proofs; how many."""
+    past = act.at - kept
     gone = sa.delete(SignInSession).where(
         sa.or_(SignInSession.revoked_at < past, SignInSession.last_seen_at < past - IDLE)
     )

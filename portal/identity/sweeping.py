@@ -12,10 +12,10 @@ from portal.identity.model import AccountEvent, SignInSession, Throttle
 from portal.kernel.act import Act
 
 
-def is_past(session: Session, act: Act) -> bool:
+def is_past(session: Session, act: Act, *, sessions_kept: timedelta) -> bool:
     """Whether there may be something to forget: a look that an idle worker can afford."""
     oldest = (
-        (SignInSession.last_seen_at, sessions.KEPT),
+        (SignInSession.last_seen_at, sessions_kept),
         (AccountEvent.at, events.KEPT_OF_NOBODY),
         (Throttle.window_start, throttle.LONGEST_WINDOW + timedelta(hours=1)),
     )
@@ -25,7 +25,10 @@ def is_past(session: Session, act: Act) -> bool:
     )
 
 
-def sweep(session: Session, act: Act) -> dict[str, int]:
+def sweep(session: Session, act: Act, *, sessions_kept: timedelta, events_kept: timedelta) -> dict[str, int]:
     """Forget it all; how many sessions and events of accounts."""
     throttle.sweep(session, act)
-    return {"sessions": sessions.sweep(session, act), "account_events": events.sweep(session, act)}
+    return {
+        "sessions": sessions.sweep(session, act, kept=sessions_kept),
+        "account_events": events.sweep(session, act, kept=events_kept),
+    }

@@ -19,6 +19,7 @@ from portal import db
 from portal.jobs.model import JOB_MOVES, Job, JobState
 from portal.kernel.act import Act, Permission, new_id, require
 from portal.kernel.cause import cause
+from portal.kernel.errors import Stale
 from portal.kernel.sentence import say
 from portal.kernel.states import move
 
@@ -230,6 +231,17 @@ def try_again(session: Session, act: Act) -> int:
     require(act, Permission.messages_repeat)
     dead = sa.update(Job).where(Job.state == JobState.dead).returning(Job.id)
     return len(session.scalars(dead.values(state=JobState.ready, attempts=0, run_at=act.at)).all())
+
+
+def dismiss(session: Session, act: Act, *, shown: int | None = None) -> None:
+    """Forget all jobs that were given up, with their errors, which may quote anybody's data.
+
+    *shown*: how many a page told of; None: no page did. Raises `Stale` where there are more by now.
+    """
+    require(act, Permission.messages_repeat)
+    gone = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.id)).all()
+    if shown is not None and len(gone) > shown:
+        raise Stale(say("More work was given up since you opened this page. Load it again, and look."))
 
 
 def in_trouble(session: Session, _act: Act) -> tuple[str, ...]:

@@ -149,6 +149,13 @@ def repeat_jobs() -> ResponseReturnValue:
     return done(say("What was given up is tried again."), "notifications.index")
 
 
+@route(bp, "/messages/jobs/dismiss", Permission.messages_repeat, methods=("POST",))
+def dismiss_jobs() -> ResponseReturnValue:
+    """Forget what the worker has given up."""
+    db.run(queue.dismiss, current_act(), shown=request.form.get("shown", 0, type=int))
+    return done(say("What was given up is dropped."), "notifications.index")
+
+
 # --- the inbox of a laptop ------------------------------------------------------------------------
 
 

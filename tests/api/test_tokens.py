@@ -103,7 +103,7 @@ def test_an_intruders_token_ends_for_good_when_the_account_is_taken_back(databas
     assert db.read(tokens.has_forfeited, now())
     db.run(tokens.revoke_forfeited, now())
     assert not db.read(tokens.has_forfeited, now())
-    assert db.run(events.sweep, replace(now(), at=now().at + 2 * events.KEPT))
+    assert db.run(events.sweep, replace(now(), at=now().at + timedelta(days=2)), kept=timedelta(days=1))
     with pytest.raises(TokenNeeded):
         used(stolen)
     assert used(new)

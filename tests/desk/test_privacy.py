@@ -2,7 +2,7 @@
 
 import json
 import re
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import sqlalchemy as sa
@@ -11,12 +11,14 @@ from portal import db
 from portal.app import load_models
 from portal.audit import recheck
 from portal.desk import erasing, forgetting, keeping, own_data, traces
-from portal.errands.values import KEPT as FILES_KEPT
-from portal.identity import accounts, challenges, events, sessions
+from portal.errands.doing import SWEPT
+from portal.identity import accounts, challenges, sessions
+from portal.identity.model import AccountEvent, SignInSession
 from portal.kernel.act import Proof, Role, system_act
 from portal.kernel.digest import digest_of
 from portal.kernel.errors import Conflict, Forbidden, NotFound, ProofNeeded, Stale
 from portal.members import service as members
+from portal.members.model import Association
 from portal.notifications import outbox
 from tests.conftest import make_act
 from tests.members.conftest import inbox  # noqa: F401 - mail goes into a folder
@@ -72,16 +74,16 @@ def test_every_column_that_may_name_somebody_is_dealt_with():
     assert found == named | set((_OF_NO_PERSON + _ERASED_BY_THEIR_ROOMS).split())
 
 
-def test_what_the_page_says_is_what_the_rooms_do():
-    periods = {"sessions": sessions.KEPT, "account_events": events.KEPT, "files": FILES_KEPT}
-    assert {key: keeping.kept_for(key, {}) for key in periods} == periods
+def test_all_that_is_deleted_after_a_time_has_a_setting():
+    assert [one for one in keeping.KINDS if one.days] == list(keeping.CHOSEN)
+    assert keeping.kept_for("files", {"kept_files": 9_999}) <= SWEPT  # its row knows whose a file is
 
 
 def test_a_choice_stays_between_its_limits():
     assert keeping.kept_days("mails", {}) == 365
     assert keeping.kept_days("mails", {"kept_mails": 100}) == 100
     assert keeping.kept_days("mails", {"kept_mails": 1}) == 90
-    assert keeping.kept_days("sessions", {"kept_sessions": 1}) == 30  # is no choice
+    assert keeping.kept_days("mails", {"kept_mails": 9_999}) == 3650
 
 
 # --- what is due ----------------------------------------------------------------------------------
@@ -120,6 +122,35 @@ def test_what_is_due_is_deleted_and_counted(stage):
     association = db.read(members.find_association, act)
     db.run(members.choose, stage.staff, choices={"kept_mails": 100}, shown=association.digest)
     assert db.run(forgetting.forget, act) == {"mails": 4}  # the campaign's too, now that its last is past
+
+
+def test_the_worker_deletes_each_kind_after_the_time_that_was_chosen(app):
+    """Ten days ago a session ended and a file was made, forty days ago something happened with an account."""
+    now, house = datetime.now(UTC), app.extensions["rensho-house"]
+    file = house.passing.put(b"made")
+
+    def old(session, _act):
+        insert(session, "association", id=1, names={"en": "A"}, settings={})
+        insert(session, "session", last_seen_at=now - 10 * DAY)
+        insert(session, "account_event", at=now - 40 * DAY)
+        insert(session, "errand", state="done", ended_at=now - 10 * DAY, file_digest=file)
+
+    def left_with(**days):
+        chosen = {f"kept_{key}": one for key, one in days.items()}
+        with db.transaction() as session:
+            session.execute(sa.update(Association).values(settings=chosen))
+        app.extensions["rensho-worker"]().drain()
+        with db.transaction() as session:
+            counts = [
+                session.scalar(sa.select(sa.func.count(one.id))) for one in (SignInSession, AccountEvent)
+            ]
+        return [*counts, house.passing.sound(file)]
+
+    db.run(old, system_act(now))
+    assert left_with(files=11) == [1, 1, True]
+    assert left_with(files=11, sessions=9) == [0, 1, True]
+    assert left_with(files=11, account_events=39) == [0, 0, True]
+    assert left_with(files=9) == [0, 0, False]
 
 
 # --- one's own data -------------------------------------------------------------------------------

@@ -38,11 +38,13 @@ def test_what_is_kept_is_asked_for_taken_along_and_erased(app, caplog):
     }
 
     keep("periods", administrator.get(periods))
-    assert submit(administrator, periods, kept_mails="3", kept_invitations="90").status_code == 422
+    days = {"kept_sessions": "2", "kept_account_events": "45", "kept_files": "3", "kept_invitations": "90"}
+    assert submit(administrator, periods, kept_mails="3", **days).status_code == 422
     shown = db.read(members.find_association, stage.staff).digest
-    changed = submit(administrator, periods, kept_mails="400", kept_invitations="90", shown=shown)
+    changed = submit(administrator, periods, kept_mails="400", **days, shown=shown)
     assert changed.status_code == 303
     assert "400 days" in stranger.get("/privacy").text
+    assert "The last 45 days" in member.get("/account/events").text
     keep("privacy", administrator.get("/privacy"))
 
     keep("own", member.get(own))

@@ -303,24 +303,27 @@ def test_errands_that_follow_a_job(place):
 # --- what is swept --------------------------------------------------------------------------------
 
 
-def test_a_file_is_kept_seven_days(place):
+def test_a_file_is_kept_as_long_as_was_chosen(place):
     asked = place.ask(place.one, given=place.files.put(b"given"))
     place.worker().drain(AT)
     file = place.see(place.one, asked).file
     six, eight = replace(place.one, at=later(days=6)), replace(place.one, at=later(days=8))
-    assert not db.read(errands.is_past, six)
-    errands.sweep(six, place.files)
+    week = timedelta(days=7)
+    assert not db.read(errands.is_past, six, kept=week)
+    errands.sweep(six, place.files, kept=week)
     assert place.files.get(db.read(errands.file_of, six, errand_id=asked).digest) == b"made"
-    with pytest.raises(NotFound):
-        db.read(errands.file_of, eight, errand_id=asked)
     again = db.run(
         errands.ask, eight, kind="test", key="again", title=say("Look"), steps=(), payload={}, given=place.files.put(b"given")
     )  # fmt: skip
-    assert db.read(errands.is_past, eight)
-    errands.sweep(eight, place.files)
+    assert db.read(errands.is_past, eight, kept=week)
+    errands.sweep(eight, place.files, kept=2 * week)
+    assert place.files.sound(db.read(errands.file_of, eight, errand_id=asked).digest)
+    errands.sweep(eight, place.files, kept=week)
     assert not place.files.sound(file.digest)
+    with pytest.raises(NotFound, match="no longer kept"):
+        db.read(errands.file_of, eight, errand_id=asked)
     assert place.files.sound(place.files.put(b"given"))  # another still reads it
-    errands.sweep(replace(place.one, at=later(days=31)), place.files)
+    errands.sweep(replace(place.one, at=later(days=31)), place.files, kept=week)
     assert [one.id for one in db.read(errands.mine, place.one)] == [again]
 
 

@@ -7,8 +7,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.desk import forgetting
 from portal.identity import service as identity
-from portal.identity import sessions
 from portal.identity.model import AccountEvent, SignInSession, StepUp
 from portal.kernel.act import Permission, Role, about_of, system_act
 from portal.kernel.errors import NotFound, ProofNeeded
@@ -362,16 +362,16 @@ def test_ended_sessions_are_forgotten_after_a_month(house):
         return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), now())
 
     assert (count(SignInSession), count(StepUp)) == (1, 1)
-    db.run(identity.sweep, system_act(datetime.now(UTC) + sessions.KEPT - timedelta(minutes=1)))
+    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=30) - timedelta(minutes=1)))
     assert count(SignInSession) == 1
-    later = system_act(datetime.now(UTC) + sessions.KEPT + timedelta(minutes=1))
-    assert db.read(identity.is_past, later)
-    db.run(identity.sweep, later)
+    later = system_act(datetime.now(UTC) + timedelta(days=30) + timedelta(minutes=1))
+    assert db.read(forgetting.is_due, later)
+    db.run(forgetting.forget, later)
     assert (count(SignInSession), count(StepUp)) == (0, 0)
 
 
 def test_a_live_session_is_not_swept(house):
-    db.run(identity.sweep, system_act(datetime.now(UTC) + timedelta(days=29)))
+    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=29)))
     house.browser.get("/account")
 
 
@@ -499,7 +499,7 @@ def test_events_are_forgotten_and_those_of_no_account_sooner(house):
         return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).where(where)), now())
 
     assert count() == 2
-    db.run(identity.sweep, system_act(datetime.now(UTC) + timedelta(days=2)))
+    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=2)))
     assert count() == 1
-    db.run(identity.sweep, system_act(datetime.now(UTC) + timedelta(days=91)))
+    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=91)))
     assert kinds(house.who) == []

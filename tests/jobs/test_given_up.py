@@ -1,12 +1,14 @@
-"""What the worker has given up is shown to staff, and can be tried again."""
+"""What the worker has given up is shown to staff, and can be tried again or dropped."""
 
 from datetime import UTC, datetime, timedelta
 
 import pytest
+import sqlalchemy as sa
 
 from portal import db
 from portal.app import make_worker
 from portal.jobs import queue
+from portal.jobs.model import Job
 from portal.jobs.worker import Worker
 from portal.notifications.web import JOB_WORDS
 from tests.signoffs.conftest import stage_of
@@ -47,6 +49,24 @@ def test_it_is_shown_and_tried_again(site, given_up, monkeypatch, by):
             assert site.app.test_cli_runner().invoke(args="portal worker --again --once").exit_code == 0
     assert done == [{"which": 1}]
     assert "embargo" not in staff.get("/messages").text
+
+
+@pytest.mark.parametrize("by", ["page", "command"])
+def test_it_is_dropped_with_its_error_but_only_if_it_was_seen(site, given_up, monkeypatch, by):
+    staff = site.client(site.stage.staff)
+    site.app.config["WTF_CSRF_ENABLED"] = False
+    with db.transaction() as session:
+        queue.add(session, "letters.publish", "to come", {}, datetime.now(UTC) + timedelta(days=1))
+    assert staff.post("/messages/jobs/dismiss", data={"shown": "0"}).status_code == 409
+    assert 'name="shown" value="1"' in staff.get("/messages").text
+    if by == "page":
+        assert staff.post("/messages/jobs/dismiss", data={"shown": "1"}).status_code == 303
+    else:
+        monkeypatch.setattr("portal.cli._require_database", lambda: None)
+        assert site.app.test_cli_runner().invoke(args="portal worker --drop --once").exit_code == 0
+    assert db.read(queue.in_trouble, site.stage.staff) == ()
+    left = sa.select(Job.key).where(Job.kind == "letters.publish")
+    assert db.read(lambda session, _act: session.scalars(left).all(), site.stage.staff) == ["to come"]
 
 
 def test_all_that_can_be_given_up_has_words(site):

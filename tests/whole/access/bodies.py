@@ -14,7 +14,7 @@ from zoneinfo import ZoneInfo
 
 from portal import db
 from portal.correspondence import negotiating
-from portal.desk import erasing, merging
+from portal.desk import erasing, keeping, merging
 from portal.drafting import briefing, docx_writing, library, proposing, shipped
 from portal.drafting import service as drafting
 from portal.kernel.act import Role, new_id, system_act
@@ -269,7 +269,7 @@ def _erase(made: World) -> Body:
 
 def _periods(_made: World) -> Body:
     shown = _read(members.find_association).digest
-    return {"kept_mails": "400", "kept_invitations": "90", "shown": shown}
+    return {one.setting: str(one.days) for one in keeping.CHOSEN} | {"kept_mails": "400", "shown": shown}
 
 
 Maker = Body | Callable[[World], Body]
@@ -289,6 +289,7 @@ BODIES: Mapping[str, Maker] = {
     "correspondence.answer": {"answer": "Thank you."},
     "notifications.repeat": {},
     "notifications.repeat_jobs": {},
+    "notifications.dismiss_jobs": {"shown": "0"},
     "correspondence.confirm": lambda _made: {"at": _now()},
     "correspondence.dispatch": lambda _made: {"at": _now(), "tracking": "1-2"},
     "correspondence.fail": lambda _made: {"at": _now(), "note": "Came back."},
