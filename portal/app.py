@@ -480,7 +480,8 @@ def _refuse_an_older_database(house: House) -> None:
 
     if db.is_at_head(db.current()):
         db.read(
-            lambda session, _act: log.check_at_start(session, house.log_key), system_act(datetime.now(UTC))
+            lambda session, _act: log.require_consistent(session, house.log_key),
+            system_act(datetime.now(UTC)),
         )
 
 

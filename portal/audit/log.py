@@ -42,9 +42,9 @@ from portal.kernel.sentence import say
 
 __all__ = [
     "KEY_CHANGED", "MAX_BYTES", "Entry", "Inconsistent", "LogKey", "OpenEntry", "SignedCheckpoint", "append",
-    "check_at_start", "consistency", "entries", "entry", "latest_checkpoint", "load_or_make_signer",
+    "consistency", "entries", "entry", "latest_checkpoint", "load_or_make_signer",
     "open_entries", "open_entry", "opening", "opening_at", "person_hash", "position_of", "proof_at",
-    "proof_for", "root", "sign_checkpoint", "size",
+    "proof_for", "require_consistent", "root", "sign_checkpoint", "size",
 ]  # fmt: skip
 
 T = TypeVar("T")
@@ -215,7 +215,7 @@ def sign_checkpoint(session: Session, act: Act, key: LogKey) -> SignedCheckpoint
     the key's own memory.
     """
     head = _locked_head(session)
-    _require_consistent(session, key, head.size)
+    require_consistent(session, key)
     latest = latest_checkpoint(session)
     if latest is not None and latest.size == head.size:
         return latest
@@ -254,15 +254,12 @@ def _latest_by(session: Session, key: Verifier) -> SignedCheckpoint | None:
     return None if row is None else SignedCheckpoint(row.size, row.text, row.at)
 
 
-def check_at_start(session: Session, key: LogKey) -> None:
+def require_consistent(session: Session, key: LogKey) -> None:
     """Refuse a database that is behind, or other than, what this key signed; reads some forty rows.
 
-    Raises `Inconsistent`. For the whole check see `portal.audit.recheck.check`.
+    Ask it first in a transaction, or with the head locked: else others may have signed more since than this
+    one sees. Raises `Inconsistent`. For the whole check see `portal.audit.recheck.check`.
     """
-    _require_consistent(session, key, size(session))
-
-
-def _require_consistent(session: Session, key: LogKey, now: int) -> None:
     try:
         remembered = key.last()
         stored = latest_checkpoint(session)
@@ -273,6 +270,7 @@ def _require_consistent(session: Session, key: LogKey, now: int) -> None:
         raise Inconsistent(
             say("The last checkpoint is not one signed by the log’s key: %(reason)s", reason=error.sentence)
         ) from error
+    now = size(session)  # last: whatever was signed before is committed by now
     for old in signed:
         if now < old.size:
             raise Inconsistent(

@@ -8,15 +8,16 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from itertools import groupby, islice
+from itertools import chain, groupby, islice
 from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import commitment, merkle
 from portal.audit.keys import LogKey
-from portal.audit.log import Inconsistent, check_at_start, person_hash, size
+from portal.audit.log import Inconsistent, person_hash, require_consistent, size
 from portal.audit.model import LogCheckpoint, LogEntry, LogNode
 from portal.audit.note import Checkpoint, NoteError, open_checkpoint
 from portal.kernel.digest import canonical
@@ -44,9 +45,13 @@ class LogCheck:
 def check(session: Session, key: LogKey | None) -> LogCheck:
     """Recompute the log and compare it with all that is stored and was signed.
 
-    With *key* None the signatures and the key's memory are left out (nodes and roots are not).
+    With *key* None the signatures and the key's memory are left out (nodes and roots are not). Asked first
+    in a reading transaction, it is not misled by what others write and sign meanwhile.
     """
-    problems = list(islice(_problems(session, key), MAX_PROBLEMS))
+    if isinstance(session, db.Reading) and not session.in_transaction():
+        session.at_one_moment()
+    forgotten = _memory_problems(session, key) if key else []
+    problems = list(islice(chain(_problems(session, key), forgotten), MAX_PROBLEMS))
     checkpoints = session.scalar(sa.select(sa.func.count()).select_from(LogCheckpoint)) or 0
     return LogCheck(size(session), checkpoints, tuple(problems))
 
@@ -169,10 +174,14 @@ def _signature_problems(session: Session, key: LogKey) -> Iterator[Sentence]:
             continue
         if sizes[0] != sizes[1]:
             yield say("The checkpoint over %(size)s entries says another number.", size=row.size)
+
+
+def _memory_problems(session: Session, key: LogKey) -> list[Sentence]:
     try:
-        check_at_start(session, key)
+        require_consistent(session, key)
     except Inconsistent as error:
-        yield error.sentence
+        return [error.sentence]
+    return []
 
 
 def _spans(made: Iterable[tuple[int, int, bytes]]) -> Iterator[sa.ColumnElement[bool]]:

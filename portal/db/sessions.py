@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from functools import wraps
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar, cast
 
+from sqlalchemy import Connection
 from sqlalchemy.orm import Session
 
 P = ParamSpec("P")
@@ -35,15 +36,18 @@ class Reading(Session):
         self._held.append(row)
         return row
 
+    def at_one_moment(self) -> Connection:
+        """Begin so that all is seen as it is at the first statement, as on SQLite; its connection."""
+        one_moment = {} if is_sqlite(self) else {"isolation_level": "REPEATABLE READ"}
+        return self.connection(execution_options=one_moment)
+
     def recall(self) -> None:
         """Go on with the answers of this connection's last page, if nobody has committed anything since.
 
         The database itself says so, whoever wrote and by whatever way: nothing has to be told to forget
         (docs/decisions/0028).
         """
-        # All of a page is of one moment, as on SQLite: or old answers would meet newer rows.
-        one_moment = {} if is_sqlite(self) else {"isolation_level": "REPEATABLE READ"}
-        connection = self.connection(execution_options=one_moment)
+        connection = self.at_one_moment()  # or old answers would meet newer rows
         ask = "PRAGMA data_version" if is_sqlite(self) else "SELECT pg_current_snapshot()::text"
         now = connection.exec_driver_sql(ask).scalar_one()
         then, answers = connection.info.get("answers", (None, {}))

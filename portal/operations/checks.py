@@ -115,7 +115,7 @@ def _clock(_house: House, act: Act) -> Sentence | None:
 
 
 def _log(house: House, act: Act) -> None:
-    db.read(lambda session, _act: log.check_at_start(session, house.log_key), act)
+    db.read(lambda session, _act: log.require_consistent(session, house.log_key), act)
 
 
 CHECKS: Final = (

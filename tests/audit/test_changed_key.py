@@ -64,7 +64,7 @@ def test_a_key_that_never_signed_this_log_is_not_taken(database, path):
     stranger = load_or_make_signer(path, ORIGIN)
     assert stranger.verifier == new.verifier
     with pytest.raises(log.Inconsistent):
-        db.read(lambda s, _a: log.check_at_start(s, stranger), ACT)
+        db.read(lambda s, _a: log.require_consistent(s, stranger), ACT)
     assert not check(stranger).is_sound
 
 

@@ -2,7 +2,9 @@
 
 import base64
 import json
+import pkgutil
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 
@@ -219,7 +221,7 @@ def test_a_crash_after_signing_gives_the_same_signature_again(database, key):
 
 
 def start(key):
-    db.read(lambda session, _act: log.check_at_start(session, key), ACT)
+    db.read(lambda session, _act: log.require_consistent(session, key), ACT)
 
 
 def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
@@ -242,6 +244,28 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
     assert open_checkpoint(key.memory.read_text(), key.verifier).size == 5
     assert any("differs" in str(p) for p in check(key).problems)
     fresh.dispose()
+
+
+@pytest.mark.parametrize("during", ["portal.audit.keys.LogKey.last", "portal.audit.log.latest_checkpoint",
+                                    "portal.audit.recheck._count_problems"])  # fmt: skip
+def test_a_log_that_others_write_and_sign_meanwhile_is_sound(database, key, monkeypatch, during):
+    """A node that starts, ``/readyz`` and ``portal doctor`` look while the portal is at work."""
+    step, looker = pkgutil.resolve_name(during), threading.current_thread()
+
+    def go_on():
+        db.run(add, ACT)
+        db.run(sign, ACT, key=key)
+
+    def overtaken(*given):
+        if threading.current_thread() is looker:
+            with ThreadPoolExecutor(1) as other:
+                other.submit(go_on).result()
+        return step(*given)
+
+    go_on()
+    monkeypatch.setattr(during, overtaken)
+    start(key)
+    assert check(key).problems == ()
 
 
 def test_another_key_is_refused(database, key, tmp_path):

@@ -98,8 +98,8 @@ class People:
             thread.start()
         try:
             yield self.work
-        except TimeoutError as error:
-            error.add_note(str(self.work))
+        except (TimeoutError, AssertionError) as error:
+            error.add_note(self._how_it_stands())
             raise
         finally:
             self._over.set()
@@ -107,9 +107,18 @@ class People:
             for thread in threads:
                 thread.join(2 * PATIENCE)
             if self.work.broken:  # the reason, also where somebody waits in vain for those who gave up
-                self.work.broken[0].add_note(str(self.work))
+                self.work.broken[0].add_note(self._how_it_stands())
                 raise self.work.broken[0]
             assert not any(thread.is_alive() for thread in threads), "somebody waits without end"
+
+    def _how_it_stands(self) -> str:
+        """What was done, and the last complaints of each node: its folder is gone when somebody reads this."""
+        said = [str(self.work)]
+        for name in self.topology.nodes:
+            lines = (self.topology.folder / f"{name}.log").read_text("utf-8").splitlines()
+            complaints = [line for line in lines if not re.search(r"(?i)\binfo\b", line)]
+            said += [f"{name}: {line[:300]}" for line in complaints[-15:]]
+        return "\n".join(said)
 
     def issue_the_rest(self) -> None:
         """Have staff issue the letters that are left without a pause."""

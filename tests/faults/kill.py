@@ -26,6 +26,8 @@ def strike(topology: Topology, work: Work, kills: int, dice: random.Random) -> C
     """
     done: Counter[str] = Counter()
     while done.total() < kills:
+        ended = [name for name in NODES if topology.processes[name].poll() is not None]
+        assert not ended, f"{ended} ended without being killed, after {done.total()} kills"
         before = len(work.signed)
         wait("a sign-off", lambda before=before: len(work.signed) > before, PATIENCE)
         time.sleep(dice.uniform(0, 0.5))
