@@ -13,6 +13,7 @@ be forgotten. A translation must also fill in the same places (``%(name)s``) as 
 import io
 import re
 import sys
+from functools import cache
 from pathlib import Path
 
 from babel.messages.catalog import Catalog, Message
@@ -26,8 +27,9 @@ KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "say": (1,), "say_n": (1, 2)}
 _PLACES = re.compile(r"%(?:\((\w+)\))?[sd]")
 
 
+@cache
 def texts(root: Path = ROOT) -> Catalog:
-    """All texts in the source, with where they stand."""
+    """All texts in the source, with where they stand; to be read only. Collecting them takes seconds."""
     mapping = root / "portal" / "translations" / "babel.cfg"
     with mapping.open(encoding="utf-8") as file:
         methods, options = parse_mapping_cfg(file)

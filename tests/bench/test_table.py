@@ -13,7 +13,8 @@ from tests.conftest import ROOT
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the benchmark reads /proc")
 @pytest.mark.parametrize("part", table.PARTS)
-def test_a_part_runs_and_its_limits_are_explained(part, tmp_path):
+def test_a_part_runs_and_its_limits_are_explained(part, tmp_path, monkeypatch):
+    monkeypatch.setattr("gc.collect", int)  # before each attempt; after thousands of tests it takes seconds
     rows = list(importlib.import_module(f"tests.bench.{part}").rows(tmp_path, trial=True))
     explained = (ROOT / "docs" / "performance.md").read_text("utf-8")
     assert rows

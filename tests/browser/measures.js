@@ -26,6 +26,26 @@
     return `${one.localName}${one.id ? "#" + one.id : ""}${classes}${text ? ` “${text}”` : ""}`;
   },
 
+  // Elements that are made of the same as two of their siblings before them, whatever they say.
+  repeats: () => {
+    const found = [];
+    const kinds = new Map();
+    const kindOf = (one) => {
+      const parts = [...one.children].map(kindOf);
+      const times = new Map();
+      parts.forEach((kind, place) => {
+        times.set(kind, (times.get(kind) ?? 0) + 1);
+        if (times.get(kind) > 2) found.push(one.children[place]);
+      });
+      const states = one.getAttributeNames().filter((name) => name !== "id").sort();
+      const made = [one.localName, one.getAttribute("class"), states, parts].join("|");
+      if (!kinds.has(made)) kinds.set(made, kinds.size);
+      return kinds.get(made);
+    };
+    kindOf(document.body);
+    return found;
+  },
+
   // How many pixels the document is wider than the window, and what reaches out furthest.
   sideways: () => {
     const root = document.documentElement;

@@ -40,21 +40,33 @@ def measure(page: Page, name: str) -> Any:
 
 # --- accessibility --------------------------------------------------------------------------------
 
-_RUN = """([only, rules]) => axe.run(document, {runOnly: only, rules, resultTypes: ["violations"], elementRef: false})
+_RUN = """([only, rules, thinned]) => axe.run(thinned ? {exclude: window.rensho.repeats()} : document, {runOnly: only, rules, resultTypes: ["violations"], elementRef: false})
 .then((found) => found.violations.flatMap((one) => one.nodes.map((node) =>
   [one.id, node.target.flat().join(" "), (node.any[0] || node.all[0] || node.none[0] || {message: one.help}).message])))"""
 
 
 def axe(
-    page: Page, source: str, where: str, rules: tuple[str, ...] = (), *, without: tuple[str, ...] = ()
+    page: Page,
+    source: str,
+    where: str,
+    rules: tuple[str, ...] = (),
+    *,
+    without: tuple[str, ...] = (),
+    thinned: bool = False,
 ) -> list[Violation]:
-    """What axe-core (its *source*) finds on the page as it is; of *rules* only, else of all of `RULES` *without* some."""
+    """What axe-core (its *source*) finds on the page as it is; of *rules* only, else of all of `RULES` *without* some.
+
+    *thinned*: of rows and the like that are made alike, the first two only.
+    """
+    page.evaluate(_measures())
     if not page.evaluate("() => Boolean(window.axe)"):
         page.evaluate(source)
     only = {"type": "rule", "values": list(rules)} if rules else {"type": "tag", "values": list(RULES)}
     return [
         Violation(rule, selector, where, " ".join(why.split()))
-        for rule, selector, why in page.evaluate(_RUN, [only, {key: {"enabled": False} for key in without}])
+        for rule, selector, why in page.evaluate(
+            _RUN, [only, {key: {"enabled": False} for key in without}, thinned]
+        )
     ]
 
 

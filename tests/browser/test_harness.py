@@ -69,6 +69,14 @@ def test_a_colour_of_the_dark_only(page: Page, axe_source: str) -> None:
     assert rules(pages.axe(page, axe_source, "dark")) == {"color-contrast"}
 
 
+def test_of_many_rows_those_are_looked_at_that_are_made_otherwise(page: Page, axe_source: str) -> None:
+    rows = "<li><i>Pale</i></li>" * 9 + '<li><i class="late">Pale too</i></li>'
+    page.set_content(with_("<form>", f"<style>i {{ color: #aaa }}</style><ul>{rows}</ul><form>"))
+    assert len(pages.axe(page, axe_source, "all", pages.COLOUR_RULES)) == 10
+    found = pages.axe(page, axe_source, "thinned", pages.COLOUR_RULES, thinned=True)
+    assert (len(found), found[-1].selector) == (3, ".late")
+
+
 def test_what_is_folded_away_is_looked_at(page: Page, axe_source: str) -> None:
     page.set_content(with_("<form>", "<details><summary>More</summary><input></details><form>"))
     assert pages.axe(page, axe_source, "folded") == []

@@ -66,6 +66,8 @@ class Seen:
     coloured: set[tuple[str, str]] = field(default_factory=set)
     tabbed: "Known" = field(default_factory=dict)
     fetched: int = 0
+    views: Alike = field(default_factory=Alike)
+    """Orders and filters that somebody has asked for: but for the soak, each is left to who meets it first."""
 
 
 # --- pages that are alike -------------------------------------------------------------------------
@@ -265,9 +267,9 @@ class Walker:
 
     def _colours(self, where: str) -> list[Violation]:
         assert self.axe is not None
-        found = pages.axe(self.page, self.axe, f"{where} light", pages.COLOUR_RULES)
+        found = pages.axe(self.page, self.axe, f"{where} light", pages.COLOUR_RULES, thinned=not SOAK)
         self.page.emulate_media(color_scheme="dark")
-        found += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES)
+        found += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, thinned=not SOAK)
         self.page.emulate_media(color_scheme="light")
         return found
 
@@ -291,7 +293,7 @@ class Walker:
         found: dict[str, tuple[str, Pairs]] = {}
         while waiting:
             path = waiting.popleft()
-            if not alike.takes(path):
+            if not alike.takes(path) or ("?" in path and not SOAK and not self.seen.views.takes(path)):
                 continue
             response = self.page.request.get(self.site.url + path, max_redirects=0)
             self.seen.fetched += 1

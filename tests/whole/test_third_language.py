@@ -63,7 +63,10 @@ def told(tmp_path_factory: pytest.TempPathFactory) -> dict:
     root = tmp_path_factory.mktemp("copy")
     for name in COPIED:
         shutil.copytree(
-            ROOT / name, root / name, copy_function=_link, ignore=shutil.ignore_patterns("__pycache__")
+            ROOT / name,
+            root / name,
+            copy_function=_link,
+            ignore=shutil.ignore_patterns("node_modules", "*.pyc.*"),
         )
     dropped(root, "ar", catalogue("ar"))
     dropped(root, "pl", catalogue("pl", only=("%(n)s work submitted.",)))
