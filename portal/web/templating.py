@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import MutableMapping
 from functools import lru_cache
 from typing import Any
 
 from flask import Flask, request, url_for
 from flask.templating import Environment
+from jinja2 import Template
 from markupsafe import Markup
 
 from portal.kernel import sentence
@@ -16,6 +18,13 @@ from portal.web.requests import language
 
 class Templates(Environment):
     """The environment of all pages. Its globals are set before the first template is loaded."""
+
+    _loading = threading.RLock()
+
+    def get_template(self, *args: Any, **kw: Any) -> Template:
+        """One at a time: after a start every thread would compile the same frame, which takes a second."""
+        with self._loading:
+            return super().get_template(*args, **kw)
 
     def make_globals(self, d: MutableMapping[str, Any] | None) -> MutableMapping[str, Any]:
         """A copy, where Jinja has a chain that is slow to copy for every page and import."""
