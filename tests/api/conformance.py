@@ -10,6 +10,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import time
 from collections import Counter, defaultdict
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -25,6 +26,8 @@ from portal.api.v1 import OPERATIONS
 from portal.kernel.act import new_id
 from tests.api import ground
 
+SLOW = 2.0
+"""Seconds that no request of the long run may take."""
 SETTINGS = """
 [checks]
 # No schema says a check digit (422) or a version (412). What fits the schema must never be called malformed (400),
@@ -40,6 +43,8 @@ class Counts:
     """Cases as Schemathesis counts them, and the statuses that the portal gave, by operation."""
 
     cases: int = 0
+    slowest: tuple[float, str] = (0.0, "")
+    """Seconds, and the operation."""
     statuses: defaultdict[str, Counter[int]] = field(default_factory=lambda: defaultdict(Counter))
 
     @property
@@ -50,6 +55,7 @@ class Counts:
         lines = [f"{name:20} {dict(sorted(self.statuses[name].items()))}" for name in OPERATIONS]
         whole = sum(self.statuses.values(), Counter())
         lines.append(f"{self.cases} cases, {whole.total()} requests: {dict(sorted(whole.items()))}")
+        lines.append("the slowest took {:.2f} s: {}".format(*self.slowest))
         return "\n".join(
             [*lines, f"{len(self.succeeded)} of {len(OPERATIONS)} operations succeeded at least once"]
         )
@@ -59,7 +65,7 @@ def _counting(app: Flask, counts: Counts):
     numbers = count()
 
     def application(environ, start):
-        number, name = next(numbers), ""
+        number, name, begun = next(numbers), "", time.monotonic()
         environ["REMOTE_ADDR"] = (
             f"127.1.{number // 250 % 250}.{1 + number % 250}"  # no limit of attempts is met
         )
@@ -70,6 +76,7 @@ def _counting(app: Flask, counts: Counts):
 
         def note(status, *more):
             counts.statuses["" if environ["REQUEST_METHOD"] == "OPTIONS" else name][int(status[:3])] += 1
+            counts.slowest = max(counts.slowest, (time.monotonic() - begun, name))
             return start(status, *more)
 
         return app(environ, note)
@@ -123,6 +130,7 @@ def main(cases: str = "20000", url: str = "") -> int:
             )
             print(done.stdout, flush=True)
             failed = done.returncode
+    failed = failed or int(counts.slowest[0] > SLOW)
     print(counts, "FAILED: see above" if failed else "0 failures", sep="\n")
     return failed
 
