@@ -221,7 +221,8 @@ def together(parts: Iterable[Any]) -> Markup:
 
 def paragraphs(text: str) -> Markup:
     """Plain text with its line breaks, harmless."""
-    return Markup("<br>").join(escape(line) for line in text.splitlines())
+    # All at once: line by line, a megabyte of line breaks from a stranger took seconds.
+    return Markup("<br>".join(str(escape(text)).splitlines()))  # noqa: S704 - escaped just here
 
 
 FILTERS: Final = {
