@@ -5,6 +5,7 @@
 --only REGEX    only endpoints in which it is found (works.upload); other requests than without it
 --again S:N     ask one again, and print all of it and of its answer
 --world FOLDER  keep the world there, which takes a minute to make, and use it again
+--database URL  on this empty PostgreSQL database, as a superuser, and not on SQLite
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from pathlib import Path
 from tests.conftest import import_models
 from tests.fuzz.ground import Ground
 from tests.fuzz.running import Seen, ask, listening, run, told
-from tests.whole.access.world import kept_world
+from tests.whole.access.world import kept_world, world
 
 
 def main(words: list[str] | None = None) -> int:
@@ -32,10 +33,15 @@ def main(words: list[str] | None = None) -> int:
     parser.add_argument("--seconds", type=float, default=1e9)
     parser.add_argument("--only", default="")
     parser.add_argument("--again", default="")
-    parser.add_argument("--world", type=Path)
+    where = parser.add_mutually_exclusive_group()
+    where.add_argument("--world", type=Path)
+    where.add_argument("--database", default="")
     given = vars(parser.parse_args(words))
     import_models()
-    with tempfile.TemporaryDirectory() as folder, kept_world(given["world"] or Path(folder)) as made:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        kept_world(given["world"]) if given["world"] else world(Path(folder), given["database"]) as made,
+    ):
         gc.collect()
         gc.freeze()  # the portal itself is not looked through for garbage again and again
         if given["again"]:

@@ -1,13 +1,12 @@
 """The world in which odd requests are asked: what is known of it, what others must not see, and how it is put back.
 
-Each request meets the same world: what one changed is taken back before the next, whole, as a copy of the database.
+Each request meets the same world: what one changed is taken back before the next, whole.
 """
 
 from __future__ import annotations
 
 import io
 import re
-import sqlite3
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -17,7 +16,6 @@ from hashlib import sha256
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-import sqlalchemy as sa
 from werkzeug.exceptions import HTTPException
 
 from portal import db
@@ -26,6 +24,7 @@ from portal.api.scopes import Scope
 from portal.kernel.act import system_act
 from tests.conftest import ROOT
 from tests.fuzz.asked import Fields, Known, Upload
+from tests.fuzz.kept import kept
 from tests.whole.access import walk
 from tests.whole.access.bodies import body_for
 from tests.whole.access.world import MEMBERS_ALONE, NOTHING, STAFF_ALONE, World
@@ -52,28 +51,17 @@ class Ground:
         self.routes = walk.routes(self.made)
         self.asked = [one for one in self.routes if re.search(self.only, one[0].endpoint)]
         self.adapter = self.made.app.url_map.bind("localhost")
-        self._file = sqlite3.connect(
-            str(self.made.database.url).removeprefix("sqlite:///"), check_same_thread=False
-        )
-        self._before = sqlite3.connect(":memory:", check_same_thread=False)
-        self._file.backup(self._before)
-        self._copy = sqlite3.connect(":memory:", check_same_thread=False)
+        self.database = kept(self.made.database)
         self.names = named_fields()
         self.queries = sorted(named_in_queries())
         self.tokens = self._tokens()
         # Putting the world back undoes that a session was used: after half an hour all would be strangers.
-        self._file.execute("UPDATE session SET last_seen_at = '2199-01-01T00:00:00.000000Z'")
+        self.database.rows("UPDATE session SET last_seen_at = '2199-01-01T00:00:00.000000Z'")
         self._mark()
-        self._file.executescript(";".join(_limits_of_postgresql()))
-        self._file.backup(self._copy)
-        self._version = self._now()
+        self.database.keep()
+        self._others = {self.made.things[whose]["member_id"] for whose in ("other", "elsewhere")}
+        self._their_people = self._people(self._others)
         self.rows = self._of_others()
-
-    def leave(self) -> None:
-        """Make the world what it was before; it is of no use to ask in after that."""
-        self._before.backup(self._file)
-        for one in (self._before, self._copy, self._file):
-            one.close()
 
     # --- what is known ------------------------------------------------------------------------------
 
@@ -130,7 +118,7 @@ class Ground:
     @cached_property
     def files(self) -> Sequence[str]:
         """The digests of the registered originals."""
-        rows = self._copy.execute("SELECT file_digest FROM letter_edition")
+        rows = self.database.rows("SELECT file_digest FROM letter_edition")
         return sorted(digest for (digest,) in rows if digest)
 
     def match(self, target: str, method: str) -> tuple[str, Mapping[str, Any]] | None:
@@ -149,11 +137,10 @@ class Ground:
             member_id = self.made.things[whose]["member_id"]
             for table, column, where in MARKED:
                 mark = f"hush{number}{table.replace('_', '')}"
-                self._file.execute(
-                    f"UPDATE {table} SET {column} = {column} || ' {mark}' WHERE {where} AND {column} NOT LIKE '%hush%'",
-                    (member_id,),
+                theirs = where.replace("?", f"'{member_id}'")
+                self.database.rows(
+                    f"UPDATE {table} SET {column} = {column} || ' {mark}' WHERE {theirs} AND {column} NOT LIKE '%hush%'"
                 )
-        self._file.commit()
 
     @cached_property
     def secrets(self) -> frozenset[str]:
@@ -166,7 +153,7 @@ class Ground:
     def _people(self, members: Iterable[str]) -> set[str]:
         """Who has a seat at one of these companies and nowhere else."""
         seats: defaultdict[str, set[str | None]] = defaultdict(set)
-        for person, member in self._copy.execute("SELECT person_id, member_id FROM seat"):
+        for person, member in self.database.rows("SELECT person_id, member_id FROM seat"):
             seats[person].add(member)
         return {person for person, at in seats.items() if at <= set(members)}
 
@@ -179,17 +166,14 @@ class Ground:
 
     def _of_others(self) -> Mapping[str, str]:
         """By table, a digest over the rows that belong to the other companies and their people."""
-        others = {self.made.things[whose]["member_id"] for whose in ("other", "elsewhere")}
-        people = self._people(others)
         found = {}
         for table in db.Base.metadata.sorted_tables:
             column = next((one for one in ("member_id", "person_id") if one in table.columns), None)
             if column is None or table.name in OPEN_TO_ALL:
                 continue
-            whose = others if column == "member_id" else people
-            marks = ",".join("?" * len(whose))
-            query = f"SELECT * FROM {table.name} WHERE {column} IN ({marks})"
-            rows = sorted(map(repr, self._file.execute(query, sorted(whose))))
+            whose = self._others if column == "member_id" else self._their_people
+            query = f"SELECT * FROM {table.name} WHERE {column} IN ({', '.join(map(repr, sorted(whose)))})"
+            rows = sorted(map(repr, self.database.rows(query)))
             found[table.name] = sha256("\n".join(rows).encode()).hexdigest()
         return found
 
@@ -197,21 +181,6 @@ class Ground:
         """The tables in which rows of other companies are not what they were."""
         now = self._of_others()
         return [name for name, digest in self.rows.items() if now[name] != digest]
-
-    # --- putting back -------------------------------------------------------------------------------
-
-    def _now(self) -> int:
-        (version,) = self._file.execute("PRAGMA data_version").fetchone()
-        return int(version)
-
-    def was_changed(self) -> bool:
-        """Whether anything was written since `put_back`."""
-        return self._now() != self._version
-
-    def put_back(self) -> None:
-        """Make the database what it was."""
-        self._copy.backup(self._file)
-        self._version = self._now()
 
 
 MARKED: Final = (
@@ -263,19 +232,3 @@ def named_in_queries() -> set[str]:
         name for _, text in _texts("portal", "*.py") for names in asks.findall(text) for name in names if name
     }
     return found | {"sort", "order", "page", "select", "q"}
-
-
-def _limits_of_postgresql() -> Iterator[str]:
-    """Triggers that refuse a text or a number too large for its column. SQLite would keep it, and hide an error."""
-    for table in db.Base.metadata.sorted_tables:
-        beyond = ["0"]
-        for one in table.columns:
-            if most := getattr(one.type, "length", None):
-                beyond.append(f'length(NEW."{one.name}") > {most}')
-            elif bits := {sa.SmallInteger: 15, sa.Integer: 31}.get(type(one.type)):
-                beyond.append(f'abs(NEW."{one.name}") >= {1 << bits}')
-        for change in ("INSERT", "UPDATE"):
-            yield (
-                f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
-                f"WHEN {' OR '.join(beyond)} BEGIN SELECT RAISE(ABORT, 'too large for {table.name}'); END"
-            )

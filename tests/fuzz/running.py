@@ -66,6 +66,8 @@ class Seen:
     findings: list[Finding] = field(default_factory=list)
     slowest: list[tuple[float, str]] = field(default_factory=list)
     seconds: float = 0.0
+    asked_again: list[str] = field(default_factory=list)
+    """Requests that were slow at first, with the seconds of both attempts."""
 
     def note(self, answer: Answer, said: str) -> None:
         """Count an answer."""
@@ -248,7 +250,7 @@ def _succeeds(method: str, answer: Answer) -> bool:
 
 def _is_idle(ground: Ground, one: Question, answer: Answer) -> bool:
     """Whether a form that is not valid wrote nothing, and led on or showed a page that is theirs to see."""
-    if one.draft.method != "POST" or ground.was_changed():
+    if one.draft.method != "POST" or ground.database.was_changed():
         return False
     has_page = ground.match(one.asked.target, "GET") is not None
     as_page = replace(one, draft=replace(one.draft, method="GET"))
@@ -285,13 +287,15 @@ def ask(ground: Ground, seed: int, number: int, errors: Errors, seen: Seen) -> t
     one = question(ground, seed, number)
     answer = send(ground, one.asked, number, errors)
     if answer.seconds > SLOW:  # something else may have been at it: the garbage, a first time
-        if ground.was_changed():  # or the second would be refused at once
-            ground.put_back()
-        answer = min(answer, send(ground, one.asked, number, errors), key=lambda each: each.seconds)
+        if ground.database.was_changed():  # or the second would be refused at once
+            ground.database.put_back()
+        second = send(ground, one.asked, number, errors)
+        seen.asked_again.append(f"{answer.seconds:.2f} s, then {second.seconds:.2f} s {one}")
+        answer = replace(answer, seconds=min(answer.seconds, second.seconds))
     seen.note(answer, str(one))
     seen.endpoints[one.endpoint] += 1
     _tell(ground, seen, one, answer)
-    if ground.was_changed():
+    if ground.database.was_changed():
         if one.persona in MEMBERS_ALONE:
             for table in ground.changed_of_others():
                 seen.findings.append(
@@ -299,7 +303,7 @@ def ask(ground: Ground, seed: int, number: int, errors: Errors, seen: Seen) -> t
                 )
         if one.draft.method == "POST" and answer.status in {200, 204, 303}:
             _look_after(ground, one, answer, errors, seen)
-        ground.put_back()
+        ground.database.put_back()
     return one, answer
 
 
@@ -350,7 +354,7 @@ def run(
                     break
     finally:
         made.app.testing = testing
-        ground.leave()
+        ground.database.leave()
 
 
 def told(seen: Seen) -> None:
@@ -369,3 +373,6 @@ def told(seen: Seen) -> None:
     )
     for seconds, said in seen.slowest:
         print(f"  {seconds:.2f} s {said[:300]}")
+    print(f"{len(seen.asked_again)} took more than {SLOW:g} s at first, and were asked once more")
+    for said in seen.asked_again:
+        print(f"  {said[:300]}")

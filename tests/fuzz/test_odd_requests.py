@@ -9,10 +9,16 @@ from tests.whole.access.world import world
 
 SOAK = bool(os.environ.get("RENSHO_SOAK"))
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(14_400 if SOAK else 900)]
+ON_POSTGRES = pytest.param("postgres", marks=pytest.mark.postgres)
 
 
-def test_nothing_is_found(tmp_path):
-    with world(tmp_path) as made:
+@pytest.mark.parametrize("kind", ["sqlite", ON_POSTGRES] if SOAK else [ON_POSTGRES])  # it refuses more
+def test_nothing_is_found(request, tmp_path, kind):
+    url = ""
+    if kind == "postgres":
+        request.getfixturevalue("postgres_admin").exec_driver_sql("CREATE DATABASE odd")
+        url = request.getfixturevalue("postgres_cluster") % "odd"
+    with world(tmp_path, url) as made:
         *_, seen = run(made, 1, range(100_000 if SOAK else 500))
     told(seen)
     assert [one for one in seen.findings if SOAK or one.kind != "slow"] == []  # other tests may be running

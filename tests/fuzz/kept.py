@@ -1,0 +1,121 @@
+"""A database that is put back, whole, to what it was at one moment: SQLite from a copy, PostgreSQL table by table."""
+
+from __future__ import annotations
+
+import sqlite3
+from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from typing import Any
+
+import sqlalchemy as sa
+
+from portal import db
+
+
+class Kept(ABC):
+    """A connection of its own to the database at *url*; `keep` marks the moment."""
+
+    def __init__(self, url: str) -> None:
+        self._engine = sa.create_engine(url, poolclass=sa.NullPool, isolation_level="AUTOCOMMIT")
+        self._connection = self._engine.connect()
+        self._line: Any = self._connection.connection.driver_connection
+
+    def rows(self, statement: str) -> list[tuple[Any, ...]]:
+        """Carry it out; the rows that it gives, if any."""
+        cursor = self._line.execute(statement)
+        return cursor.fetchall() if cursor.description else []
+
+    @abstractmethod
+    def keep(self) -> None:
+        """As it is now, so it is after each `put_back`."""
+
+    @abstractmethod
+    def was_changed(self) -> bool:
+        """Whether anything was written since `keep` or `put_back`."""
+
+    @abstractmethod
+    def put_back(self) -> None:
+        """Make it what it was at `keep`."""
+
+    def leave(self) -> None:
+        """Hang up."""
+        self._connection.close()
+        self._engine.dispose()
+
+
+def kept(database: db.Database) -> Kept:
+    """For either kind. PostgreSQL's must be nobody else's, and its user a superuser."""
+    return _Sqlite(database.url) if database.is_sqlite else _Postgres(database.url)
+
+
+class _Sqlite(Kept):
+    def __init__(self, url: str) -> None:
+        super().__init__(url)
+        self._found, self._copy = sqlite3.connect(":memory:"), sqlite3.connect(":memory:")
+        self._line.backup(self._found)
+
+    def keep(self) -> None:
+        self._line.executescript(";".join(_limits_of_postgresql()))
+        self._line.backup(self._copy)
+        self._version = self.rows("PRAGMA data_version")
+
+    def was_changed(self) -> bool:
+        return self.rows("PRAGMA data_version") != self._version
+
+    def put_back(self) -> None:
+        self._copy.backup(self._line)
+        self._version = self.rows("PRAGMA data_version")
+
+    def leave(self) -> None:
+        """The file is as it was found, and serves another run."""
+        self._found.backup(self._line)
+        self._found.close()
+        self._copy.close()
+        super().leave()
+
+
+def _limits_of_postgresql() -> Iterator[str]:
+    """Triggers that refuse a text or a number too large for its column. SQLite would keep it, and hide an error."""
+    for table in db.Base.metadata.sorted_tables:
+        beyond = ["0"]
+        for one in table.columns:
+            if most := getattr(one.type, "length", None):
+                beyond.append(f'length(NEW."{one.name}") > {most}')
+            elif bits := {sa.SmallInteger: 15, sa.Integer: 31}.get(type(one.type)):
+                beyond.append(f'abs(NEW."{one.name}") >= {1 << bits}')
+        for change in ("INSERT", "UPDATE"):
+            yield (
+                f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
+                f"WHEN {' OR '.join(beyond)} BEGIN SELECT RAISE(ABORT, 'too large for {table.name}'); END"
+            )
+
+
+_NOTING = """
+CREATE SCHEMA kept;
+CREATE TABLE kept.written (name text);
+CREATE FUNCTION kept.note() RETURNS trigger LANGUAGE plpgsql
+AS 'BEGIN INSERT INTO kept.written VALUES (TG_TABLE_NAME); RETURN NULL; END';
+SET session_replication_role = replica
+"""
+"""Its last line: for this connection no trigger fires, neither these nor those of keys and of rows that stay."""
+
+
+class _Postgres(Kept):
+    """To copy a database takes longer than ten requests, and ends every connection to it."""
+
+    def keep(self) -> None:
+        self.rows(_NOTING)
+        for name in db.Base.metadata.tables:
+            self.rows(
+                f'CREATE TABLE kept."{name}" AS TABLE "{name}"; CREATE TRIGGER noted '
+                f'AFTER INSERT OR UPDATE OR DELETE ON "{name}" FOR EACH ROW EXECUTE FUNCTION kept.note()'
+            )
+
+    def was_changed(self) -> bool:
+        return bool(self.rows("SELECT 1 FROM kept.written LIMIT 1"))
+
+    def put_back(self) -> None:
+        names = {f'"{name}"' for (name,) in self.rows("DELETE FROM kept.written RETURNING name")}
+        for name in names:
+            self.rows(f"DELETE FROM {name}; INSERT INTO {name} TABLE kept.{name}")
+        self.rows(f"VACUUM {', '.join(['kept.written', *names])}")
