@@ -1,6 +1,8 @@
 """The one way in and out of a transaction, on both databases."""
 
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
@@ -214,3 +216,53 @@ def test_only_a_reading_remembers_and_only_while_it_lasts(database):
         (0, 1),
         1,
     ]
+
+
+@pytest.fixture
+def two_nodes(tmp_path, monkeypatch):
+    """One SQLite file as two processes have it, that wait for two seconds."""
+    monkeypatch.setattr("portal.db.engines._PATIENCE", 2.0)
+    both = [db.Database(f"sqlite:///{tmp_path / 'rensho.db'}") for _ in range(2)]
+    yield both
+    for one in both:
+        one.dispose()
+
+
+def test_a_writer_who_goes_on_and_on_lets_another_in(two_nodes):
+    """Left to SQLite, whoever waits looks now and then, and hardly ever between two of the other's."""
+    eager, modest = two_nodes
+    turns, waited, over = [], [], threading.Event()
+
+    def on_and_on():
+        while not over.is_set() and len(turns) < 200:
+            with eager.write.begin():
+                turns.append(1)
+                over.wait(0.05)
+
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(on_and_on)
+        for _ in range(7):
+            time.sleep(0.12)
+            before = len(turns)
+            with modest.write.begin():
+                waited.append(len(turns) - before)
+        over.set()
+        running.result()
+    assert 3 < len(turns) < 200
+    assert sorted(waited)[-2] <= 1  # once a busy machine may be late to ask
+
+
+def test_writers_in_a_queue_do_not_add_up_their_patience(two_nodes):
+    holder, others = two_nodes
+
+    def refused_after(_number):
+        begun = time.monotonic()
+        with pytest.raises(DBAPIError, match="locked"), others.write.begin():
+            pass
+        return time.monotonic() - begun
+
+    with holder.write.begin(), ThreadPoolExecutor(6) as pool:
+        seconds = list(pool.map(refused_after, range(6)))
+    assert 1.9 < min(seconds) <= max(seconds) < 6
+    with others.write.begin() as connection:
+        assert connection.exec_driver_sql("PRAGMA busy_timeout").scalar() == 2_000

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import fcntl
 import math
+import os
 import select
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -22,9 +26,10 @@ SQLITE_PRAGMAS: tuple[str, ...] = (
     "journal_mode=WAL",
     "synchronous=FULL",
     "foreign_keys=ON",
-    "busy_timeout=30000",
     "recursive_triggers=ON",  # or INSERT OR REPLACE deletes a row that refuses DELETE
 )
+_PATIENCE = 30.0
+"""Seconds for which a connection to SQLite waits for another's lock."""
 
 
 @dataclass(frozen=True)
@@ -80,6 +85,26 @@ def _has_news(connection: Any) -> bool:
     return bool(line.poll(0))
 
 
+@contextmanager
+def _in_turn(folder: Path, connection: Any) -> Iterator[None]:
+    """Let one at a time, of all processes, ask for SQLite's lock of writers (docs/decisions/0031).
+
+    SQLite has no queue: who waits looks less and less often, and who has just written is first again.
+    The time in the queue counts against `_PATIENCE`. Where *folder* cannot be locked, all ask at once.
+    """
+    begun = time.monotonic()
+    with ExitStack() as then:
+        with suppress(OSError):
+            door = os.open(folder, os.O_RDONLY)  # not the file: to close that would undo SQLite's own locks
+            then.callback(os.close, door)
+            fcntl.flock(door, fcntl.LOCK_EX)
+            then.callback(fcntl.flock, door, fcntl.LOCK_UN)  # or a process forked meanwhile would hold it
+        if (waited := time.monotonic() - begun) > _PATIENCE / 100:
+            connection.execute(f"PRAGMA busy_timeout={1000 * max(0, _PATIENCE - waited):.0f}")
+            then.callback(connection.execute, f"PRAGMA busy_timeout={1000 * _PATIENCE:.0f}")
+        yield
+
+
 class Database:
     """One database and its two doors: *write* and *read*.
 
@@ -104,7 +129,8 @@ class Database:
         self.readers = sessionmaker(self.read, class_=Reading, expire_on_commit=False, autoflush=False)
 
     def _sqlite_engine(self, *, read_only: bool) -> Engine:
-        engine = sa.create_engine(self.url, connect_args={"timeout": 30}, **_POOL)
+        engine = sa.create_engine(self.url, connect_args={"timeout": _PATIENCE}, **_POOL)
+        folder = Path(engine.url.database or "").parent
 
         @event.listens_for(engine, "connect")
         def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
@@ -116,7 +142,11 @@ class Database:
 
         @event.listens_for(engine, "begin")
         def _begin(connection: sa.Connection) -> None:
-            connection.exec_driver_sql("BEGIN" if read_only else self.begin_write)
+            if read_only:
+                connection.exec_driver_sql("BEGIN")
+                return
+            with _in_turn(folder, connection.connection.driver_connection):
+                connection.exec_driver_sql(self.begin_write)
 
         @event.listens_for(engine, "checkin")
         def _end(connection: Any, _record: ConnectionPoolEntry) -> None:
