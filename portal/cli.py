@@ -31,6 +31,7 @@ from portal.jobs import queue
 from portal.kernel.act import Act, system_act
 from portal.kernel.errors import Invalid, NotFound, Refused
 from portal.kernel.sentence import SOURCE, Sentence, fitting, say, say_n
+from portal.notifications import given_up
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -119,7 +120,7 @@ def worker(once: bool, again: bool, drop: bool) -> None:
     if again:
         db.run(queue.try_again, system_act(datetime.now(UTC)))
     if drop:
-        db.run(queue.dismiss, system_act(datetime.now(UTC)))
+        db.run(given_up.drop, system_act(datetime.now(UTC)))
     if once:
         current_app.extensions["rensho-worker"]().drain()
         return

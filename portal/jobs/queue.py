@@ -7,7 +7,7 @@ takes the job; nothing has to notice the death. So a job may be done twice, and 
 from __future__ import annotations
 
 import random
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -233,15 +233,16 @@ def try_again(session: Session, act: Act) -> int:
     return len(session.scalars(dead.values(state=JobState.ready, attempts=0, run_at=act.at)).all())
 
 
-def dismiss(session: Session, act: Act, *, shown: int | None = None) -> None:
-    """Forget all jobs that were given up, with their errors, which may quote anybody's data.
+def dismiss(session: Session, act: Act, *, shown: int | None = None) -> Sequence[str]:
+    """Forget all jobs that were given up, with their errors, which may quote anybody's data; their kinds.
 
     *shown*: how many a page told of; None: no page did. Raises `Stale` where there are more by now.
     """
     require(act, Permission.messages_repeat)
-    gone = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.id)).all()
+    gone = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.kind)).all()
     if shown is not None and len(gone) > shown:
         raise Stale(say("More work was given up since you opened this page. Load it again, and look."))
+    return gone
 
 
 def in_trouble(session: Session, _act: Act) -> tuple[str, ...]:

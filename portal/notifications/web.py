@@ -22,7 +22,7 @@ from portal.jobs import queue
 from portal.kernel.act import Permission
 from portal.kernel.errors import NotFound
 from portal.kernel.sentence import Sentence, say
-from portal.notifications import outbox
+from portal.notifications import given_up, outbox
 from portal.notifications.model import MessageState
 from portal.web import tables
 from portal.web.listing import listing
@@ -152,7 +152,7 @@ def repeat_jobs() -> ResponseReturnValue:
 @route(bp, "/messages/jobs/dismiss", Permission.messages_repeat, methods=("POST",))
 def dismiss_jobs() -> ResponseReturnValue:
     """Forget what the worker has given up."""
-    db.run(queue.dismiss, current_act(), shown=request.form.get("shown", 0, type=int))
+    db.run(given_up.drop, current_act(), shown=request.form.get("shown", 0, type=int))
     return done(say("What was given up is dropped."), "notifications.index")
 
 

@@ -7,6 +7,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.app import make_worker
+from portal.audit.model import LogEntry
 from portal.jobs import queue
 from portal.jobs.model import Job
 from portal.jobs.worker import Worker
@@ -67,6 +68,10 @@ def test_it_is_dropped_with_its_error_but_only_if_it_was_seen(site, given_up, mo
     assert db.read(queue.in_trouble, site.stage.staff) == ()
     left = sa.select(Job.key).where(Job.kind == "letters.publish")
     assert db.read(lambda session, _act: session.scalars(left).all(), site.stage.staff) == ["to come"]
+    logged = sa.select(LogEntry.content).where(LogEntry.kind == "jobs:job:dropped")
+    (entry,) = db.read(lambda session, _act: session.scalars(logged).all(), site.stage.staff)
+    assert entry["payload"] == {"kinds": {"letters.publish": 1}}
+    assert (entry["person"] is not None) is (by == "page")
 
 
 def test_all_that_can_be_given_up_has_words(site):
