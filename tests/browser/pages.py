@@ -1,6 +1,6 @@
 """What is looked at on a page that is open in a real Chromium: accessibility, room for text, steadiness."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
@@ -40,7 +40,7 @@ def measure(page: Page, name: str) -> Any:
 
 # --- accessibility --------------------------------------------------------------------------------
 
-_RUN = """([only, rules, thinned]) => axe.run(thinned ? {exclude: window.rensho.repeats()} : document, {runOnly: only, rules, resultTypes: ["violations"], elementRef: false})
+_RUN = """([only, thinned]) => axe.run(thinned ? {exclude: window.rensho.repeats()} : document, {runOnly: only, resultTypes: ["violations"], elementRef: false})
 .then((found) => found.violations.flatMap((one) => one.nodes.map((node) =>
   [one.id, node.target.flat().join(" "), (node.any[0] || node.all[0] || node.none[0] || {message: one.help}).message])))"""
 
@@ -51,10 +51,9 @@ def axe(
     where: str,
     rules: tuple[str, ...] = (),
     *,
-    without: tuple[str, ...] = (),
     thinned: bool = False,
 ) -> list[Violation]:
-    """What axe-core (its *source*) finds on the page as it is; of *rules* only, else of all of `RULES` *without* some.
+    """What axe-core (its *source*) finds on the page as it is; of *rules* only, else of all of `RULES`.
 
     *thinned*: of rows and the like that are made alike, the first two only.
     """
@@ -64,9 +63,7 @@ def axe(
     only = {"type": "rule", "values": list(rules)} if rules else {"type": "tag", "values": list(RULES)}
     return [
         Violation(rule, selector, where, " ".join(why.split()))
-        for rule, selector, why in page.evaluate(
-            _RUN, [only, {key: {"enabled": False} for key in without}, thinned]
-        )
+        for rule, selector, why in page.evaluate(_RUN, [only, thinned])
     ]
 
 
@@ -106,22 +103,32 @@ def _lines(groups: dict[tuple[str, str], list[Violation]]) -> Iterator[str]:
 # --- room for text --------------------------------------------------------------------------------
 
 
-def cramped(page: Page, where: str) -> list[Violation]:
-    """What does not fit at 320 px, at 200 % zoom, and with text twice as large; leaves the window at desk size."""
+SIZES = {"320 px": (NARROW, "100%"), "200 % zoom": (ZOOMED, "100%"), "text at 200 %": (DESK, "200%")}
+"""The width of the window, and the size of text."""
+_CRAMPED = """(size) => {
+  const style = document.documentElement.style;
+  style.fontSize = size;
+  const found = [window.rensho.sideways(), window.rensho.clipped(), window.rensho.overlaps()];
+  style.removeProperty("font-size");
+  return found;
+}"""
+
+
+def cramped(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list[Violation]:
+    """What does not fit at these of `SIZES`; leaves the window at desk size."""
     found: list[Violation] = []
     fold_menus(page)
-    for label, width, text in (
-        ("320 px", NARROW, "100%"), ("200 % zoom", ZOOMED, "100%"), ("text at 200 %", DESK, "200%"),
-    ):  # fmt: skip
+    page.evaluate(_measures())
+    for label in sizes:
+        width, text = SIZES[label]
         page.set_viewport_size({"width": width, "height": 900})
-        page.evaluate("(size) => { document.documentElement.style.fontSize = size }", text)
-        at = f"{where} at {label}"
-        if (over := measure(page, "sideways")) is not None:
+        at, (over, clipped, overlaps) = f"{where} at {label}", page.evaluate(_CRAMPED, text)
+        if over is not None:
             found.append(Violation("scrolls sideways", over.split(": ", 1)[1], at, over.split(": ")[0]))
-        found += [Violation("text is cut off", one, at) for one in measure(page, "clipped")]
-        found += [Violation("texts overlap", one, at) for one in measure(page, "overlaps")]
-    page.evaluate("() => { document.documentElement.style.removeProperty('font-size') }")
-    page.set_viewport_size({"width": DESK, "height": 900})
+        found += [Violation("text is cut off", one, at) for one in clipped]
+        found += [Violation("texts overlap", one, at) for one in overlaps]
+    if page.viewport_size != (desk := {"width": DESK, "height": 900}):
+        page.set_viewport_size(desk)
     return found
 
 

@@ -87,7 +87,7 @@ class EveryPage:
         assert not found, pages.grouped(found)
 
     def test_there_is_room_for_every_text(self, walks: Mapping[str, Seen]) -> None:
-        """At 320 px, at 200 % zoom and with text at 200 %: nothing reaches out, is cut off or lies on something else."""
+        """At 320 px, with text at 200 %, in the soak at 200 % zoom too: nothing reaches out, is cut off or lies on something else."""
         found = violations(walks, of=CRAMPED)
         assert not found, pages.grouped(found)
 

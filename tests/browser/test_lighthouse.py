@@ -10,7 +10,7 @@ from tests.browser.walk import SOAK
 from tests.needs import npm_packages
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(900)]
-HEAVIEST = ("check a letter", "staff home", "board", "sign-off")
+HEAVIEST = ("board", "sign-off")
 
 
 def test_main_pages_on_a_slow_phone(tmp_path: Path) -> None:

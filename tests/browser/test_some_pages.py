@@ -12,6 +12,7 @@ from playwright.sync_api import Browser
 
 from tests.browser import pages
 from tests.browser.site import Site, site
+from tests.browser.walk import SOAK
 
 pytestmark = pytest.mark.browser
 
@@ -126,6 +127,8 @@ def test_colours_that_the_reader_chooses(
             page.emulate_media(color_scheme=scheme, contrast="more")
         page.goto(demonstration.url + path)
         page.evaluate(_AS_FORCED)
-        found += pages.axe(page, axe_source, f"{path} {scheme} {colours}", pages.COLOUR_RULES)
+        found += pages.axe(
+            page, axe_source, f"{path} {scheme} {colours}", pages.COLOUR_RULES, thinned=not SOAK
+        )
     context.close()
     assert not found, pages.grouped(found)

@@ -1,8 +1,8 @@
 """A walk through a running portal: every page that each kind of person reaches, looked at once, with all there is to look for.
 
 What makes it quick enough for every run: a page is loaded once, and measured there in light and at several sizes;
-pages of one route are looked at while they show elements that none before had (`shows_more`), and with axe those that
-have one that no page had; the soak looks at each. Each language is walked through by itself, so that two processes share
+looked at are the first page of each route and those with an element that no page had (`is_worth_a_look`), with axe
+only the latter; the soak looks at each that is made otherwise. Each language is walked through by itself, so that two processes share
 the work; what is reached by doing something is played in English, and in every language in the soak.
 """
 
@@ -26,6 +26,7 @@ from tests.browser.site import Site, Visitor
 from tests.whole.crawl import ALIKE, Alike, parameterless
 
 SOAK = bool(os.environ.get("RENSHO_SOAK"))
+_SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
 _VOID = {"area", "base", "br", "col", "hr", "img", "input", "link", "meta", "source", "track", "wbr"}
 _SHAPE = ("class", "role", "type", "aria-current", "aria-expanded", "hidden", "disabled", "required")
 
@@ -128,6 +129,15 @@ def shows_more(known: Known, endpoint: str, made_of: Pairs) -> bool:
     is_new = place not in known or not made_of <= known[place]
     known.setdefault(place, set()).update(made_of)
     return is_new
+
+
+def is_worth_a_look(known: Known, endpoint: str, made_of: Pairs) -> bool:
+    """Whether a page is the first of its route, or shows more than all pages before; in the soak, than those of its route."""
+    if SOAK:
+        return shows_more(known, endpoint, made_of)
+    is_first = endpoint not in known
+    known.setdefault(endpoint, set())
+    return shows_more(known, "any route", made_of) or is_first
 
 
 def endpoint_of(app: Flask, path: str, method: str = "GET") -> str:
@@ -246,10 +256,9 @@ class Walker:
             seen.endpoints.add(endpoint)
         pages.unfold(page)
         if self.axe is not None and self._shows_new():
-            seen.violations += self._colours(where)
-            seen.violations += pages.axe(page, self.axe, f"{where} light", without=pages.COLOUR_RULES)
+            seen.violations += self._light_and_dark(where)
             seen.violations += self._dialogs(where)
-        seen.violations += pages.cramped(page, where)
+        seen.violations += pages.cramped(page, where, _SIZES)
         if (
             self.visitor.is_member
             and self.language == "en"
@@ -265,9 +274,9 @@ class Walker:
         self.seen.coloured |= made_of
         return True
 
-    def _colours(self, where: str) -> list[Violation]:
+    def _light_and_dark(self, where: str) -> list[Violation]:
         assert self.axe is not None
-        found = pages.axe(self.page, self.axe, f"{where} light", pages.COLOUR_RULES, thinned=not SOAK)
+        found = pages.axe(self.page, self.axe, f"{where} light", thinned=not SOAK)
         self.page.emulate_media(color_scheme="dark")
         found += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, thinned=not SOAK)
         self.page.emulate_media(color_scheme="light")
@@ -343,13 +352,13 @@ def walk(
 
     *known* is what was looked at before, perhaps on another walk; it grows.
     """
-    seen = Seen(site.state)
+    seen = Seen(site.state, coloured=known.setdefault("with axe", set()))
     reached: Found = {}
     for visitor in site.visitors.values():
         with walker(browser, site, seen, visitor, language, axe) as one:
             found = one.finds()
             for path, (endpoint, made_of) in found.items():
-                if shows_more(known, endpoint, made_of) or path == "/":
+                if is_worth_a_look(known, endpoint, made_of) or path == "/":
                     one.opens(path)
         reached[visitor.name] = found
     if has_scenes(language):

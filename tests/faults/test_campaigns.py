@@ -7,6 +7,7 @@ import os
 import shutil
 import signal
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -16,7 +17,7 @@ from portal.audit.keys import load_or_make_signer
 from portal.audit.note import sign_checkpoint
 from portal.kernel.act import new_id
 from tests.faults import failover, full_disk, hosts, kill, load
-from tests.faults.at_work import Work, count, finish, in_inboxes
+from tests.faults.at_work import People, Work, count, finish, in_inboxes
 from tests.faults.coalition import assemble, portal_of
 from tests.needs import tool
 
@@ -91,30 +92,39 @@ def test_cables_are_pulled() -> None:
 
 
 @pytest.mark.postgres
-def test_many_at_once() -> None:
-    """Its figures are of the machine, and printed; that nothing fails and all is kept is tested."""
-    tool("nginx")
-    with load.portal(8) as people:
+class TestWhileNothingBreaks:
+    """On one topology, whose start takes longer than either."""
+
+    @pytest.fixture(scope="class")
+    @staticmethod
+    def running() -> Iterator[People]:
+        tool("nginx")
+        with load.portal(8) as people:
+            yield people
+
+    @pytest.fixture
+    def people(self, running: People) -> People:
+        return People(running.topology, running.app, running.coalition)
+
+    def test_many_at_once(self, people: People) -> None:
+        """Its figures are of the machine, and printed; that nothing fails and all is kept is tested."""
         measured, work, found = load.sign_offs(people, 30 if SOAK else 2)
         troubled, answers = load.verify_page(people, 30 if SOAK else 3, slow=200, flood=4)
-    print(measured, work, found, troubled, answers, sep="\n")
-    assert not work.again
-    assert found.is_clean, found
-    assert 429 in answers, "whoever guesses passwords is not held up"
-    assert troubled.ms(0.5) < 1000  # the script judges 19 of 20; here other tests may be running
+        print(measured, work, found, troubled, answers, sep="\n")
+        assert not work.again
+        assert found.is_clean, found
+        assert 429 in answers, "whoever guesses passwords is not held up"
+        assert troubled.ms(0.5) < 1000  # the script judges 19 of 20; here other tests may be running
 
-
-@pytest.mark.postgres
-def test_nobody_is_turned_away_while_nodes_take_over_a_new_version() -> None:
-    tool("nginx")
-    with load.portal(8) as people, people.working() as work:
-        topology = people.topology
-        people.await_everybody()
-        for name in ("web1", "web2"):
-            master = topology.processes[name]
-            before = set(children(master.pid))
-            master.send_signal(signal.SIGHUP)
-            wait(name, lambda before=before: not before & topology.living())
+    def test_nobody_is_turned_away_while_nodes_take_over_a_new_version(self, people: People) -> None:
+        with people.working() as work:
+            topology = people.topology
             people.await_everybody()
-    print(work)
-    assert not work.again
+            for name in ("web1", "web2"):
+                master = topology.processes[name]
+                before = set(children(master.pid))
+                master.send_signal(signal.SIGHUP)
+                wait(name, lambda before=before: not before & topology.living())
+                people.await_everybody()
+        print(work)
+        assert not work.again

@@ -1,6 +1,7 @@
 """What the pages' script adds, in a real browser: a live board, a draft that is kept, keys, files that are dropped."""
 
 from collections.abc import Iterator
+from contextlib import closing
 
 import pytest
 from playwright.sync_api import Browser, expect
@@ -27,9 +28,18 @@ def sitting(browser: Browser, portal: Running, email: str) -> Person:
     return person
 
 
+@pytest.fixture(scope="module")
+def signed_in(browser: Browser, portal: Running) -> list:
+    """The cookies of staff. A code of the app is good once: to sign in for each test would be to wait for the next."""
+    with closing(sitting(browser, portal, demo.STAFF_EMAIL).page.context) as context:
+        return context.cookies()
+
+
 @pytest.fixture
-def staff(browser: Browser, portal: Running) -> Iterator[Person]:
-    person = sitting(browser, portal, demo.STAFF_EMAIL)
+def staff(browser: Browser, portal: Running, signed_in: list) -> Iterator[Person]:
+    person = at_a_browser(browser, portal.url, email=demo.STAFF_EMAIL, password=play.PASSWORD)
+    person.page.context.add_cookies(signed_in)
+    person.opens("/")
     yield person
     assert person.complaints == []
     person.page.context.close()

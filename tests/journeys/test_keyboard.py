@@ -1,4 +1,7 @@
-"""Every task of a member, and the opening of a vote, with the keyboard alone: at a desk, on 320 px, at 200 % zoom."""
+"""Every task of a member, and the opening of a vote, with the keyboard alone: at a desk, on 320 px, at 200 % zoom.
+
+Each on one of these screens; the soak tries all three.
+"""
 
 from datetime import UTC, datetime
 from pathlib import Path
@@ -10,6 +13,7 @@ from portal.identity import codes
 from portal.kernel.sentence import say
 from tests.browser import pages
 from tests.browser.site import Site
+from tests.browser.walk import SOAK
 from tests.journeys.keyboard import Hands
 from tests.journeys.stage import (
     EMAIL,
@@ -42,7 +46,7 @@ def hands(browser: Browser, portal: Site, screen: str) -> Hands:
     return Hands(page, portal.url)
 
 
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", SCREENS if SOAK else ["320 px"])
 def test_a_member_from_the_invitation_to_the_receipt(
     browser: Browser, portal: Site, tmp_path: Path, screen: str
 ) -> None:
@@ -168,7 +172,7 @@ def she_checks_a_letter(naoko: Hands, folder: Path) -> None:
     naoko.sees("Nothing shows that this file is a letter of the association.")
 
 
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", SCREENS if SOAK else ["desk"])
 def test_staff_opens_a_vote(browser: Browser, portal: Site, screen: str) -> None:
     staff = the_staff()
     an_officer()

@@ -1,5 +1,6 @@
 """Reading the portal as a visitor does: every page that a link leads to, within reason."""
 
+import os
 import re
 from collections import deque
 from collections.abc import Callable
@@ -58,14 +59,22 @@ class Reading:
 
 
 def crawl(
-    client: ProofingClient, starts: list[str], look: Callable[[str, TestResponse], object] | None = None
+    client: ProofingClient,
+    starts: list[str],
+    look: Callable[[str, TestResponse], object] | None = None,
+    *,
+    alike_pages: int = 2,
 ) -> Reading:
     """Read *starts* and what they link to; *look* is shown each answer at once, while its page is still parsed.
 
-    Raises `Improper` at the end, with all that is wrong with all pages read.
+    Of pages that are `Alike` it reads so many, in the soak `ALIKE`. Raises `Improper` at the end, with all that is wrong with all pages read.
     """
     improper: list[str] = []
-    reading, alike, waiting = Reading(), Alike(), deque(starts)
+    reading, alike, waiting = (
+        Reading(),
+        Alike(ALIKE if os.environ.get("RENSHO_SOAK") else alike_pages),
+        deque(starts),
+    )
     while waiting and len(reading.answers) < MOST:
         address = waiting.popleft()
         if not alike.takes(address):

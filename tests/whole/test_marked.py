@@ -43,7 +43,7 @@ def test_every_page(app: Flask, corpus: Corpus, personas, name: str) -> None:
                 found.setdefault(text, address)
 
     with marking():
-        crawl(sign_in(app, personas[name]), ["/", *parameterless(app)], look)
+        crawl(sign_in(app, personas[name]), ["/", *parameterless(app)], look, alike_pages=1)
     assert len(read) > 4
     assert not found, "\n".join(f"{where}: {text}" for text, where in found.items())
 

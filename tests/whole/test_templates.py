@@ -3,6 +3,7 @@
 import ast
 import re
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -136,6 +137,7 @@ _SPOKEN_PARAMETERS = {
 COMPONENTS = ROOT / "templates" / "components.html"
 
 
+@cache
 def macros() -> dict[str, list[str]]:
     """The parameters of every component, in order."""
     tree = Environment(extensions=["jinja2.ext.i18n"], autoescape=True).parse(
