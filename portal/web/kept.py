@@ -14,8 +14,10 @@ from urllib.parse import urlsplit
 from flask import current_app, request, url_for
 from itsdangerous import BadData, URLSafeTimedSerializer
 from werkzeug.exceptions import HTTPException, MethodNotAllowed
+from wtforms import BooleanField, SelectField
 
-from portal.web.requests import SEAT_FIELD, local_path
+from portal.kernel.sentence import say
+from portal.web.requests import SEAT_FIELD, field_named, language, local_path
 
 _READS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 _NEVER: Final = re.compile(r"password|token|secret|passkey|code$|^(old|new)$", re.IGNORECASE)
@@ -48,9 +50,9 @@ class Kept:
 
     @property
     def typed(self) -> tuple[tuple[str, str], ...]:
-        """The fields that a person filled in, as far as can be told."""
+        """The fields that a person filled in, as far as can be told: (label, value)."""
         return tuple(
-            (name, value)
+            _as_shown(name, value)
             for name, value in self.fields
             if value.strip() and name not in _NOT_TYPED and not _MACHINE_TEXT.fullmatch(value)
         )
@@ -58,6 +60,20 @@ class Kept:
     def sealed(self) -> str:
         """The whole as one signed text, for a hidden field."""
         return _serializer().dumps([self.path, [list(pair) for pair in self.fields], self.has_files])
+
+
+def _as_shown(name: str, value: str) -> tuple[str, str]:
+    """In the page's words; as it was sent where the request was refused before it came to its form."""
+    field = field_named(name)
+    if field is None:
+        return name, value
+    if isinstance(field, BooleanField):
+        value = say("yes").render(language())
+    elif isinstance(field, SelectField) and isinstance(field.choices, list):
+        value = next(
+            (str(one[1]) for one in field.choices if isinstance(one, tuple) and one[0] == value), value
+        )
+    return str(field.label.text), value
 
 
 def kept() -> Kept | None:

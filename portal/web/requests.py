@@ -455,6 +455,15 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
             )
             return unbound.bind(form=form, **{**options, **({"filters": filters} if filters else {})})
 
+    def __init__(self, *args: Any, **kw: Any) -> None:
+        super().__init__(*args, **kw)
+        g.setdefault("forms", []).append(self)
+
+
+def field_named(name: str) -> Field | None:
+    """The field of the first form that was made for this request and has one of that *name*."""
+    return next((field for form in g.get("forms", ()) for field in form if field.name == name), None)
+
 
 class ProofForm(Form):
     """A form for an act that binds: it asks for a proof of identity for this act, on this thing.

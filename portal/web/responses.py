@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import Any, Final
 from urllib.parse import quote
 
-from flask import Flask, Response, current_app, flash, jsonify, redirect, render_template, request, url_for
+from flask import Flask, Response, current_app, flash, g, jsonify, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_wtf.csrf import CSRFError
 from sqlalchemy.exc import SQLAlchemyError
@@ -145,7 +145,7 @@ def refused(error: Refused) -> ResponseReturnValue:
 
 def _bare(heading: Sentence, sentence: Sentence) -> str:
     """A page for which the database is not asked, with what was typed."""
-    spoken, form = request.accept_languages.best_match(LANGUAGES) or SOURCE, kept()
+    spoken, form = g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE, kept()
     return current_app.jinja_env.get_template("bare.html").render(
         spoken=spoken,
         heading=heading.render(spoken),

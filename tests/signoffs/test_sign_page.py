@@ -259,6 +259,8 @@ def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
     assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
     assert "look first whether it was done" in answer.text
     assert not re.search("not placed|Not done", answer.text)
+    assert "<dt>What does your company decide?</dt><dd>Approve</dd>" in answer.text
+    assert "<dt>We give the mandate.</dt><dd>yes</dd>" in answer.text
     receipt = member.post(path, data=fields).location
     assert (
         db.read(signoffs.receipt, site.member(0), signoff_id=receipt.rpartition("/")[2]).signoff.sequence == 1
