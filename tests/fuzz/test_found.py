@@ -8,6 +8,7 @@ from datetime import timedelta
 
 import pytest
 from flask import Flask
+from markupsafe import escape
 from werkzeug.test import EnvironBuilder, run_wsgi_app
 
 from portal import db
@@ -18,6 +19,7 @@ from portal.identity import passkeys
 from portal.kernel.errors import Invalid
 from portal.signoffs.opening_forms import _parsed
 from portal.signoffs.rules import parse_rule
+from portal.web import written
 from portal.web.requests import current_act, name_sent
 from portal.works import cells
 from tests.faults.clients import APPROVE, hidden_fields
@@ -165,3 +167,10 @@ def test_a_part_of_a_form_without_a_name(plain, more):
     body = f"--x\r\nContent-Disposition: form-data{more}\r\n\r\nsomething\r\n--x--\r\n"
     answer = plain.test_client().post("/sign-in", data=body, content_type="multipart/form-data; boundary=x")
     assert answer.status_code == 400
+
+
+def test_line_breaks_are_not_escaped_one_by_one(monkeypatch):
+    escaped = []
+    monkeypatch.setattr(written, "escape", lambda text: escaped.append(text) or escape(text))
+    assert written.paragraphs("<\n" * 1_000) == "<br>".join(["&lt;"] * 1_000)
+    assert len(escaped) == 1
