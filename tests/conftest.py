@@ -341,6 +341,12 @@ def postgres_admin(postgres_cluster: str) -> Iterator[sa.Connection]:
     engine.dispose()
 
 
+def empty_postgres(request: pytest.FixtureRequest, name: str) -> str:
+    """The URL of a new database of this *name* that has no tables; it goes with the cluster."""
+    request.getfixturevalue("postgres_admin").exec_driver_sql(f"CREATE DATABASE {name}")
+    return str(request.getfixturevalue("postgres_cluster") % name)
+
+
 def _sqlite(request: pytest.FixtureRequest) -> db.Database:
     path = request.getfixturevalue("tmp_path") / "rensho.db"
     shutil.copyfile(request.getfixturevalue("sqlite_template"), path)

@@ -5,13 +5,14 @@ import os
 import pytest
 
 from tests.api import conformance
+from tests.conftest import empty_postgres
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3_600)]
 
 
-def test_no_check_fails(portal, tmp_path):
+def test_no_check_fails(request, portal, database, tmp_path):
     if os.environ.get("RENSHO_SOAK"):
-        assert conformance.main() == 0
+        assert conformance.main(url="" if database.is_sqlite else empty_postgres(request, "conformance")) == 0
         return
     counts = conformance.Counts()
     done = conformance.run(portal, tmp_path, counts, "--seed=1", "--phases=fuzzing", "--max-examples=5")

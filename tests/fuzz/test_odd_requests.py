@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from tests.conftest import empty_postgres
 from tests.fuzz.running import run, told
 from tests.whole.access.world import world
 
@@ -14,11 +15,7 @@ ON_POSTGRES = pytest.param("postgres", marks=pytest.mark.postgres)
 
 @pytest.mark.parametrize("kind", ["sqlite", ON_POSTGRES] if SOAK else [ON_POSTGRES])  # it refuses more
 def test_nothing_is_found(request, tmp_path, kind):
-    url = ""
-    if kind == "postgres":
-        request.getfixturevalue("postgres_admin").exec_driver_sql("CREATE DATABASE odd")
-        url = request.getfixturevalue("postgres_cluster") % "odd"
-    with world(tmp_path, url) as made:
+    with world(tmp_path, empty_postgres(request, "odd") if kind == "postgres" else "") as made:
         *_, seen = run(made, 1, range(100_000 if SOAK else 500))
     told(seen)
     assert [one for one in seen.findings if SOAK or one.kind != "slow"] == []  # other tests may be running

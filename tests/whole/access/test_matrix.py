@@ -18,6 +18,7 @@ from werkzeug.test import TestResponse
 from portal.db import Base
 from portal.kernel.act import OWN, POLICY, Permission, Role
 from portal.web import responses
+from tests.conftest import empty_postgres
 from tests.whole.access import walk
 from tests.whole.access.bodies import BODIES
 from tests.whole.access.walk import Line
@@ -72,10 +73,7 @@ def _version(watch: sa.Connection) -> object:
 )
 def walked(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Walked]:
     """The whole walk, once. What a GET or HEAD writes stays written, and is noticed; a POST is taken back."""
-    found, url = Walked(), ""
-    if request.param == "postgres":
-        request.getfixturevalue("postgres_admin").exec_driver_sql("CREATE DATABASE access")
-        url = request.getfixturevalue("postgres_cluster") % "access"
+    found, url = Walked(), empty_postgres(request, "access") if request.param == "postgres" else ""
     with (
         world(tmp_path_factory.mktemp("access"), url) as made,
         made.database.read.connect() as watch,
