@@ -3,6 +3,7 @@
 from collections import Counter
 from dataclasses import replace
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
@@ -50,7 +51,7 @@ def found(
     ground.tokens, ground.secrets = ["good"], frozenset({"a" * 32})
     ground.match = lambda _target, _method: (endpoint, {})
     wrote = more.pop("wrote", True)
-    ground.was_changed = lambda: wrote
+    ground.database = SimpleNamespace(was_changed=lambda: wrote)
     draft = Draft(method, "/x", [], headers=more.pop("headers", {}))
     question = running.Question("1:1", persona, endpoint, whose, draft, Asked(method, "/x", (), b""))
     answer = replace(running.Answer(status, (), body, 0.1), **more)
