@@ -3,7 +3,8 @@ SHELL := /bin/sh
 VENV := .venv
 BIN := $(VENV)/bin
 PYTHON ?= python3
-FLASK := $(BIN)/flask --app wsgi portal
+RENSHO := $(BIN)/rensho
+EDITABLE := --no-deps --no-build-isolation --editable .
 
 .PHONY: help
 help: ## this list
@@ -30,25 +31,36 @@ $(VENV)/.dev: requirements-dev.txt | $(BIN)/python
 	$(call install,requirements-dev.txt)
 	@touch $@ $(VENV)/.run
 
+# An editable install of the checkout, which provides the rensho command.
+$(RENSHO): pyproject.toml requirements-build.txt | $(VENV)/.run
+	$(call install,requirements-build.txt)
+	@if command -v uv >/dev/null 2>&1; then uv pip install -q --python $(BIN)/python $(EDITABLE); else \
+	  $(BIN)/python -m pip install -q --disable-pip-version-check $(EDITABLE); fi
+	@touch $@
+
 CATALOGUES := $(patsubst %.po,%.mo,$(wildcard portal/translations/*/LC_MESSAGES/messages.po))
 %.mo: %.po | $(VENV)/.run
 	@$(BIN)/pybabel -q compile -l $(notdir $(patsubst %/LC_MESSAGES/,%,$(dir $<))) -i $< -o $@
 
 .PHONY: run
-run: $(VENV)/.run $(CATALOGUES) ## the portal with a demonstration on http://localhost:8000
-	@RENSHO_DEMO=yes $(FLASK) up
+run: install ## start the demo on http://localhost:8000
+	@$(RENSHO) demo
 
 .PHONY: install
-install: $(VENV)/.run $(CATALOGUES) ## what a server needs (docs/deploying.md)
+install: $(VENV)/.run $(RENSHO) $(CATALOGUES) ## install the pinned packages and the rensho command into .venv
 
 .PHONY: test
 test: $(VENV)/.dev $(CATALOGUES) ## the whole test suite, 20 to 40 minutes on two processors [ARGS="tests/jobs"]
 	@$(BIN)/python -m pytest $(if $(ARGS),$(ARGS),-q -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder)
 
+.PHONY: dist
+dist: $(VENV)/.dev ## build the sdist and the wheel into dist/
+	@$(BIN)/python -m build --no-isolation
+
 .PHONY: rehearse
-rehearse: $(VENV)/.run $(CATALOGUES) ## a whole campaign from files: MEMBERS=… WORKS=… OUT=… [ARGS="--quorum 2/3"]
+rehearse: install ## a whole campaign from files: MEMBERS=… WORKS=… OUT=… [ARGS="--quorum 2/3"]
 	@test -n "$(MEMBERS)" -a -n "$(WORKS)" -a -n "$(OUT)" || { echo 'usage: make rehearse MEMBERS=members.csv WORKS=works/ OUT=out/ [ARGS="--quorum 2/3 --approve 30"]'; exit 2; }
-	@$(FLASK) rehearse "$(MEMBERS)" "$(WORKS)" "$(OUT)" $(ARGS)
+	@$(RENSHO) rehearse "$(MEMBERS)" "$(WORKS)" "$(OUT)" $(ARGS)
 
 .PHONY: check
 check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contract, templates, translations: what CI checks
@@ -142,11 +154,13 @@ faults: $(VENV)/.dev $(CATALOGUES) ## every statement of every use case fails on
 soak: $(VENV)/.dev $(CATALOGUES) ## every test, the long campaigns in full: many hours [ARGS="tests/letters"]
 	@RENSHO_SOAK=yes $(BIN)/python -m pytest --timeout=3600 $(ARGS)
 
-LOCK := uv pip compile -q --upgrade --universal --python-version 3.11 --generate-hashes --no-emit-index-url --custom-compile-command 'make lock'
+UPGRADE ?= --upgrade
+LOCK = uv pip compile -q $(UPGRADE) --universal --python-version 3.11 --generate-hashes --no-emit-index-url --custom-compile-command 'make lock'
 .PHONY: lock
-lock: ## pin the dependencies anew (needs uv)
-	@$(LOCK) pyproject.toml -o requirements.txt
-	@$(LOCK) pyproject.toml --group dev -o requirements-dev.txt
+lock: ## pin the newest dependencies, or with UPGRADE= only the added ones (needs uv)
+	@$(LOCK) pyproject.toml --all-extras -o requirements.txt
+	@$(LOCK) --group build -c requirements.txt -o requirements-build.txt
+	@$(LOCK) pyproject.toml --all-extras --group dev -o requirements-dev.txt
 	@$(LOCK) --group audit -o requirements-audit.txt
 
 .PHONY: clean

@@ -1,1 +1,3 @@
 """Rensho: one letter, written, approved and sent under the names of all who agreed."""
+
+__version__ = "0.2.0"

@@ -21,14 +21,15 @@ from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
 
 from portal import config, db
-from portal.audit import attesting
 from portal.audit.log import Inconsistent
 from portal.audit.note import NoteError
-from portal.config import ROOT, Settings
+from portal.config import Settings
+from portal.desk.forgetting import read_retention_period
 from portal.drafting.exhibiting import described
-from portal.jobs.worker import Due, Handler, Periodic, Worker
 from portal.kernel.act import STRONG_ROLES, Act, FactorKind, Permission, Proof, system_act
 from portal.kernel.errors import Forbidden, NotFound
+from portal.kernel.extras import MissingExtraError
+from portal.kernel.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
 from portal.kernel.sentence import say
 from portal.letters.house import House, open_house
 from portal.letters.seal import BadSealKey
@@ -44,6 +45,7 @@ from portal.web.cookies import SessionCookie
 from portal.web.sent import SentRequest
 from portal.web.shell import Item
 from portal.web.templating import Templates
+from portal.worker import make_worker, make_workers
 
 ROOMS = (
     "identity",
@@ -141,24 +143,24 @@ def create_app(settings: Settings | None = None) -> Flask:
     """The portal as a WSGI application.
 
     *settings* default to the environment's. The database must be at the newest migration
-    (``flask --app wsgi portal init`` brings it there).
+    (``rensho init`` brings it there).
     """
     from portal import cli
 
     settings = settings or config.from_environment()
-    db.use(db.Database(settings.database_url, _limits(settings)))
     app = Flask(
         "portal",
-        root_path=str(ROOT / "portal"),
-        template_folder=str(ROOT / "templates"),
-        static_folder=str(ROOT / "static"),
+        root_path=str(PACKAGE_DIR),
+        template_folder=str(TEMPLATES_DIR),
+        static_folder=str(STATIC_DIR),
     )
     _configure(app, settings)
     app.session_interface = SessionCookie()
     app.extensions["rensho-settings"] = settings
     try:
+        db.use(db.Database(settings.database_url, _limits(settings)))
         house = open_house(settings)
-    except (NoteError, BadSealKey) as error:
+    except (NoteError, BadSealKey, MissingExtraError) as error:
         cli.refuse_to_start(error.sentence)
     app.extensions["rensho-house"] = house
     app.extensions["rensho-log-key"] = house.log_key
@@ -216,7 +218,7 @@ def create_app(settings: Settings | None = None) -> Flask:
         app.wsgi_app = ProxyFix(app.wsgi_app, x_for=settings.trusted_proxies, x_proto=1)  # type: ignore[method-assign]
     app.wsgi_app = WhiteNoise(  # type: ignore[method-assign]  # Flask's documented way to wrap itself
         app.wsgi_app,
-        root=str(ROOT / "static"),
+        root=str(STATIC_DIR),
         prefix="static/",
         max_age=int(timedelta(days=365).total_seconds()),
         allow_all_origins=False,  # no other site needs our files
@@ -251,7 +253,7 @@ def _hand_down(app: Flask) -> None:
         "rensho-token-state": _token_state,
         "rensho-keep-language": _keep_language,
         "rensho-calendar": _calendar,
-        "rensho-kept": _kept,
+        "rensho-kept": read_retention_period,
         "rensho-described-exhibits": described,
     }
 
@@ -265,213 +267,6 @@ def _safety(settings: Settings, headers: Any, _path: str, _url: str) -> None:
     """The headers of a file: a picture opened by itself is a document, and an SVG may hold a script."""
     for name, value in responses.safety(secure=settings.secure).items():
         headers[name] = value
-
-
-def make_worker(house: House) -> Worker:
-    """The worker that does everything, one after the other."""
-    handlers, schedule = _prompt_work(house)
-    handlers |= _long_work(house) | _webhook_work(house)
-    return Worker(handlers, [_mail(), *schedule, *_unhurried(house)], endless=_ENDLESS)
-
-
-def make_workers(house: House) -> tuple[Worker, ...]:
-    """Four workers, each for a thread of its own, that do everything between them.
-
-    One is for what somebody waits for and is soon done; one for what takes long, so that a large
-    file that is read holds up no message, no sealing and no checkpoint; one for webhooks and one for
-    mail, whose receivers may keep them waiting.
-    """
-    handlers, schedule = _prompt_work(house)
-    return (
-        Worker(handlers, schedule, endless=_ENDLESS),
-        Worker(_long_work(house), _unhurried(house), endless=_ENDLESS),
-        Worker(_webhook_work(house)),
-        Worker({}, [_mail()]),
-    )
-
-
-_ENDLESS = frozenset({"letters.seal", "letters.archive"})  # a letter that has its number must become a letter
-
-
-def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
-    from portal.api import calling
-    from portal.audit import log
-    from portal.errands import service as errands
-    from portal.identity import service as identity
-    from portal.letters import issuing
-    from portal.signoffs import rounds
-
-    def seal(act: Act, payload: Mapping[str, Any]) -> None:
-        issuing.seal(act, issue_id=payload["issue_id"], house=house)
-
-    def checkpoint(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(log.sign_checkpoint, act, key=house.log_key)
-
-    def unsigned(session: Session, _act: Act) -> bool:
-        signed = log.latest_checkpoint(session)
-        return signed is None or signed.size != log.size(session)
-
-    def close_rounds(act: Act, _payload: Mapping[str, Any]) -> None:
-        rounds.close_due_rounds(act)
-
-    def warn_of_ends(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(members.warn, act)
-
-    def queue_webhooks(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(calling.queue_calls, act)
-
-    second = timedelta(seconds=1)
-    handlers: dict[str, Handler] = {
-        "letters.seal": seal,
-        errands.TELL: errands.teller(),
-        identity.RESET_JOB: identity.mail_link,
-    }
-    return handlers, [
-        Periodic("audit.checkpoint", second, checkpoint, partial(db.read, unsigned)),
-        Periodic("api.webhooks", 2 * second, queue_webhooks, partial(db.read, calling.is_behind)),
-        Periodic("members.warn", timedelta(hours=1), warn_of_ends, partial(db.read, members.is_ending)),
-        Periodic(
-            "signoffs.close", 30 * second, close_rounds, lambda act: bool(db.read(rounds.due_rounds, act))
-        ),
-    ]
-
-
-def _mail() -> Periodic:
-    def deliver(act: Act, _payload: Mapping[str, Any]) -> bool:
-        return delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC)) > 0
-
-    is_waiting = partial(db.read, delivery.is_waiting)
-    return Periodic("notifications.deliver", timedelta(seconds=1), deliver, is_waiting)
-
-
-def _webhook_work(house: House) -> dict[str, Handler]:
-    from portal.api import calling
-
-    return {calling.JOB: calling.deliverer(house.settings.secrets)}
-
-
-def _long_work(house: House) -> dict[str, Handler]:
-    from portal.api import exporting
-    from portal.correspondence import casefile
-    from portal.desk import tables
-    from portal.errands import service as errands
-    from portal.letters import archiving, bundling, drafts, embargo
-    from portal.works import background as works
-    from portal.works import changes, exports
-    from portal.works import service as lists
-
-    def archive(act: Act, payload: Mapping[str, Any]) -> None:
-        archiving.archive(act, issue_id=payload["issue_id"], number=payload["number"], house=house)
-
-    return {
-        archiving.ARCHIVE: archive,
-        embargo.PUBLISH: embargo.publisher,
-        lists.INDEX: lists.indexer,
-        lists.TELL: lists.tell_of_claims,
-        errands.DO: errands.doer(
-            {
-                works.READ: works.reader(house.passing),
-                works.CONFIRM: works.confirm,
-                works.SUBMIT: works.submit,
-                works.LOOK: works.look,
-                works.REMARKS: works.remarker(house.passing),
-                exports.EXPORT: exports.exporter(house.passing),
-                changes.CHANGES: changes.writer(house.passing),
-                bundling.BUNDLE: bundling.bundler(house),
-                casefile.CASE_FILE: casefile.filer(house),
-                drafts.DRAFT: drafts.drafter(house),
-                exporting.EXPORT: exporting.exporter(house),
-                tables.TABLES: tables.tabler(house.passing),
-            }
-        ),
-    }
-
-
-def _unhurried(house: House) -> list[Periodic]:
-    from portal.api import repeating, tokens
-
-    def revoke_tokens(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(tokens.revoke_forfeited, act)
-
-    def forget_answers(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(repeating.sweep, act)
-
-    def attest(act: Act, _payload: Mapping[str, Any]) -> None:
-        attesting.attest(act, house.attesters)
-
-    def is_owed(act: Act) -> bool:
-        return bool(db.read(attesting.owed, act, parties=house.attesters))
-
-    return [
-        # Before the events of accounts are swept, which it reads.
-        Periodic("api.revoke", timedelta(hours=1), revoke_tokens, partial(db.read, tokens.has_forfeited)),
-        *_sweeping(house),
-        Periodic("audit.attest", timedelta(hours=1), attest, is_owed),
-        Periodic("api.sweep", timedelta(hours=1), forget_answers, partial(db.read, repeating.is_past)),
-    ]
-
-
-def _sweeping(house: House) -> list[Periodic]:
-    from portal.backup.named import named
-    from portal.backup.owning import may_sweep
-    from portal.desk import forgetting
-    from portal.drafting.waiting import Waiting
-    from portal.errands import service as errands
-    from portal.signoffs import reminding
-    from portal.works import service as works
-
-    def sweep(act: Act, _payload: Mapping[str, Any]) -> None:
-        errands.sweep(act, house.passing, kept=_kept("files"))
-        db.run(works.sweep, act)
-
-    def forget(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(forgetting.forget, act)
-
-    def remind(act: Act, _payload: Mapping[str, Any]) -> bool:
-        return members.remind_due(act) > 0
-
-    def is_due(act: Act) -> bool:
-        return bool(db.read(members.due_reminders, act))
-
-    def forget_word_files(act: Act, _payload: Mapping[str, Any]) -> None:
-        word_files.sweep(act)
-
-    def remind_of_votes(act: Act, _payload: Mapping[str, Any]) -> bool:
-        return reminding.remind_due(act) > 0
-
-    def is_vote_due(act: Act) -> bool:
-        return bool(db.read(reminding.due_reminders, act))
-
-    def sweep_files(act: Act, _payload: Mapping[str, Any]) -> None:
-        if not may_sweep(act, house=house):
-            return
-        house.files.sweep(partial(db.read, named, act, where=db.KEPT), act.at)
-        house.passing.sweep(partial(db.read, named, act, where=db.PASSING), act.at)
-
-    hour, day, word_files = timedelta(hours=1), timedelta(days=1), Waiting(house.passing)
-    return [
-        Periodic("drafting.sweep", hour, forget_word_files, _now_and_then(hour, word_files.is_past)),
-        Periodic("files.sweep", day, sweep_files, _now_and_then(hour, house.files.may_have_orphans)),
-        Periodic(
-            "errands.sweep", hour, sweep, lambda act: db.read(errands.is_past, act, kept=_kept("files"))
-        ),
-        Periodic("desk.forget", hour, forget, partial(db.read, forgetting.is_due)),
-        Periodic("members.remind", timedelta(minutes=10), remind, is_due),
-        Periodic("signoffs.remind", timedelta(minutes=10), remind_of_votes, is_vote_due),
-    ]
-
-
-def _now_and_then(every: timedelta, due: Due) -> Due:
-    """*due*, but asked only so often: it looks through files, which may be at the other end of a line."""
-    last: list[datetime] = []
-
-    def seldom(act: Act) -> bool:
-        if last and abs(act.at - last[0]) < every:
-            return False
-        last[:] = [act.at]
-        return due(act)
-
-    return seldom
 
 
 def _refuse_an_older_database(house: House) -> None:
@@ -504,13 +299,6 @@ def _calendar() -> str:
     """How Japanese dates are counted for whoever did not choose."""
     _read_association()
     return str(g.association_calendar)
-
-
-def _kept(key: str) -> timedelta:
-    """For how long the association keeps things of a kind (`portal.desk.keeping`)."""
-    from portal.desk import forgetting
-
-    return db.read(forgetting.periods, system_act(datetime.now(UTC)))[key]
 
 
 def _keep_language(act: Act, language: str) -> None:

@@ -1,6 +1,6 @@
-"""``portal api …``: each operation of the API as a command, asked over HTTP (docs/api-client.md).
+"""``rensho api …``: each operation of the API as a command, asked over HTTP (docs/api-client.md).
 
-Also ``python -m portal.cli_api``, which needs no installation where it runs.
+Needs no installation where it runs. Also available as ``python -m portal.cli_api``.
 """
 
 from __future__ import annotations
@@ -12,20 +12,20 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, get_args
+from typing import TYPE_CHECKING, Any, Final, get_args
 from urllib.parse import quote
 
 import click
 
-from portal.api import grid
-from portal.api.client import Client, Declined
-from portal.api.operations import Operation
-from portal.api.shapes import Given, Upload
-from portal.api.v1 import OPERATIONS
-from portal.cli import _fail, _language, group
+from portal.cli.base import exit_with_error, get_terminal_language, group
 from portal.kernel.act import new_id
 from portal.kernel.errors import Refused
 from portal.kernel.sentence import say
+
+if TYPE_CHECKING:
+    from portal.api.client import Client
+    from portal.api.operations import Operation
+    from portal.api.shapes import Given
 
 # One item is one line, and nothing that a member typed steers a terminal.
 _ESCAPES: Final = {code: repr(chr(code))[1:-1] for code in (*range(0x20), *range(0x7F, 0xA0), ord("\\"))}
@@ -36,13 +36,17 @@ class _Commands(click.Group):
     """Made when they are asked for: a start of the portal does not pay for them."""
 
     def list_commands(self, _ctx: click.Context) -> list[str]:
+        from portal.api.v1 import OPERATIONS
+
         return [name.replace("_", "-") for name in OPERATIONS]
 
     def get_command(self, _ctx: click.Context, cmd_name: str) -> click.Command | None:
+        from portal.api.v1 import OPERATIONS
+
         operation = OPERATIONS.get(cmd_name.replace("-", "_"))
         if operation is None:
             return None
-        summary = operation.summary.render(_language())
+        summary = operation.summary.render(get_terminal_language())
         return click.Command(
             cmd_name, callback=partial(_run, operation), params=list(_parameters(operation)),
             short_help=summary, help=f"{summary}\n\n{operation.function.__doc__}",
@@ -52,13 +56,15 @@ class _Commands(click.Group):
 
 api = _Commands(
     "api",
-    help="Ask the portal at PORTAL_URL, with the token in PORTAL_TOKEN; "
-    "or as the OAuth client PORTAL_CLIENT_ID, with its secret there.",
+    help="Call a portal's REST API.\n\nSet PORTAL_URL to its URL and PORTAL_TOKEN to a token. "
+    "For an OAuth client, set PORTAL_CLIENT_ID and put its secret in PORTAL_TOKEN.",
 )
 group.add_command(api)
 
 
 def _parameters(operation: Operation) -> Iterator[click.Parameter]:
+    from portal.api import grid
+
     yield from (click.Argument([name]) for name in operation.parts)
     if operation.body:
         yield click.Argument(["fields"], nargs=-1)
@@ -74,6 +80,8 @@ def _parameters(operation: Operation) -> Iterator[click.Parameter]:
 
 
 def _run(operation: Operation, **given: Any) -> None:
+    from portal.api.client import Client, Declined
+
     path = operation.path.format(**{name: quote(given[name], safe="") for name in operation.parts})
     try:
         chosen = _chosen(operation, given.get("columns"))  # before anything is done
@@ -81,7 +89,7 @@ def _run(operation: Operation, **given: Any) -> None:
         secret, client_id = (
             os.environ.get(name, "").strip() for name in ("PORTAL_TOKEN", "PORTAL_CLIENT_ID")
         )
-        found = _ask(Client(url, secret, client_id, _language()), operation, path, given)
+        found = _ask(Client(url, secret, client_id, get_terminal_language()), operation, path, given)
         if operation.answer:
             _show(operation, found, chosen, given)
         else:
@@ -90,7 +98,7 @@ def _run(operation: Operation, **given: Any) -> None:
         click.echo(str(error), err=True)
         sys.exit(1)
     except Refused as error:
-        _fail(error)
+        exit_with_error(error)
 
 
 def _ask(client: Client, operation: Operation, path: str, given: Mapping[str, Any]) -> Any:
@@ -128,6 +136,8 @@ def _put(body: dict[str, Any], shape: type[Given], field: str) -> None:
 
 
 def _value(shape: type[Given], name: str, text: str) -> Any:
+    from portal.api.shapes import Upload
+
     if text.startswith("@"):
         file = Path(text[1:])
         kind = shape.model_fields[name].annotation if name in shape.model_fields else None
@@ -138,6 +148,8 @@ def _value(shape: type[Given], name: str, text: str) -> Any:
 
 
 def _chosen(operation: Operation, columns: str | None) -> Sequence[str]:
+    from portal.api import grid
+
     if not columns:
         return ()
     known = list(grid.columns(operation.item, ()))
@@ -147,6 +159,8 @@ def _chosen(operation: Operation, columns: str | None) -> Sequence[str]:
 
 
 def _show(operation: Operation, found: Any, chosen: Sequence[str], given: Mapping[str, Any]) -> None:
+    from portal.api import grid
+
     kind = given["format"] or ("table" if sys.stdout.isatty() else "tsv")
     if kind == "json":
         click.echo(json.dumps(found, ensure_ascii=False, indent=2))

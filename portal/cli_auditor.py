@@ -1,4 +1,4 @@
-"""``portal auditor-role``: a way into PostgreSQL for an auditor, who reads the evidence and nothing else."""
+"""``rensho auditor-role``: a way into PostgreSQL for an auditor, who reads the evidence and nothing else."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from portal.cli import _complain, group
+from portal.cli.base import group, print_error
 from portal.db import Base
 from portal.kernel.sentence import say
 
@@ -59,12 +59,15 @@ def role_sql(role: str) -> Iterator[str]:
 @group.command("auditor-role")
 @click.argument("role", default="auditor")
 def auditor_role(role: str) -> None:
-    """Print the SQL that lets ROLE read log, letters, votes and sign-offs in PostgreSQL, and nothing else.
+    """Print SQL for a read-only PostgreSQL role.
 
-    For psql, as the owner of the tables: portal auditor-role | psql "$DATABASE_URL"
+    ROLE can read the log, letters, votes and sign-offs, and nothing else. Run it as the owner of the tables:
+    rensho auditor-role | psql "$DATABASE_URL"
     """
     if not re.fullmatch(r"[a-z_][a-z0-9_]{0,62}", role):
-        _complain(say("A role’s name has small Latin letters, digits and _ only, and begins with no digit."))
+        print_error(
+            say("A role’s name has small Latin letters, digits and _ only, and begins with no digit.")
+        )
         raise SystemExit(2)
     click.echo("BEGIN;")
     for statement in role_sql(role):

@@ -1,4 +1,4 @@
-"""``portal backup`` and ``portal restore``."""
+"""``rensho backup`` and ``rensho restore``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,14 @@ from pathlib import Path
 import click
 from flask import current_app
 
-from portal.cli import _complain, _fail, _require_database, _require_readable, _tell, group
+from portal.cli.base import (
+    exit_with_error,
+    group,
+    print_error,
+    print_message,
+    require_database,
+    require_readable,
+)
 from portal.kernel.act import system_act
 from portal.kernel.errors import Refused
 from portal.kernel.sentence import say
@@ -24,25 +31,25 @@ from portal.kernel.sentence import say
     help="the keys too, sealed with the passphrase in FILE",
 )
 def backup(file: Path, keys: Path | None) -> None:
-    """Write everything into FILE, while the portal runs: database, log and files.
+    """Back up the database, log and files to FILE.
 
-    Keys are in it only with --keys. Exit status 1 if a file is missing or damaged (the rest is written).
+    The portal can keep running. Keys are included only with --keys. The exit status is 1 if a file is missing
+    or damaged; everything else is still written.
     """
     from portal.backup.writing import write
 
-    _require_database()
+    require_database()
     try:
         done = write(
             file, system_act(datetime.now(UTC)), house=current_app.extensions["rensho-house"],
             passphrase=_passphrase(keys),
         )  # fmt: skip
     except Refused as error:
-        _fail(error)
-        return
+        exit_with_error(error)
     except OSError as error:
         _out(file, error)
         return
-    _tell(
+    print_message(
         say(
             "%(file)s holds %(entries)s entries of the log, %(rows)s rows and %(files)s files.",
             file=file,
@@ -52,7 +59,7 @@ def backup(file: Path, keys: Path | None) -> None:
         )
     )
     if keys is None:
-        _tell(say("The keys are not in it: keep a copy of the folder keys in a safe place."))
+        print_message(say("The keys are not in it: keep a copy of the folder keys in a safe place."))
     _tell_missing(done.missing)
     sys.exit(1 if done.missing else 0)
 
@@ -72,11 +79,14 @@ def backup(file: Path, keys: Path | None) -> None:
     help="the newest checkpoint of the log that anybody has: an older backup is refused",
 )
 def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
-    """Put the backup FILE into this installation, which must be empty, and check all of it."""
+    """Restore and verify the backup FILE.
+
+    The installation must be empty.
+    """
     from portal.backup.restoring import Unsound
     from portal.backup.restoring import restore as put_back
 
-    _require_readable(file, checkpoint)
+    require_readable(file, checkpoint)
     newest = checkpoint.read_text(encoding="utf-8") if checkpoint else None
     try:
         done = put_back(
@@ -84,17 +94,16 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
             passphrase=_passphrase(keys), newest=newest,
         )  # fmt: skip
     except Unsound as error:
-        _complain(error.sentence)
+        print_error(error.sentence)
         for problem in error.problems:
-            _complain(problem)
+            print_error(problem)
         sys.exit(1)
     except Refused as error:
-        _fail(error)
-        return
+        exit_with_error(error)
     except OSError as error:
         _out(file, error)
         return
-    _tell(
+    print_message(
         say(
             "Everything is as it was on %(at)s: %(letters)s letters and %(files)s files. The log has "
             "%(entries)s entries, as it had then.",
@@ -105,35 +114,35 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
         )
     )
     if newest is None:
-        _tell(
+        print_message(
             say(
                 "If the old portal has signed its log since then, this one must not go on with it: compare "
                 "it with the newest checkpoint that anybody has (--checkpoint) before you start it."
             )
         )
     if not done.may_sweep:
-        _tell(
+        print_message(
             say(
                 "There were files already, maybe of another portal that is running, so this one clears none "
                 "away. Once it is the only one, remove the file “owner” from the folders files and passing."
             )
         )
-    _tell(
+    print_message(
         say("You can start the portal now. Mail that had not gone out yet when the backup was made is sent.")
     )
     _tell_missing(done.missing)
 
 
 def _passphrase(path: Path | None) -> str | None:
-    _require_readable(path)
+    require_readable(path)
     return None if path is None else path.read_text(encoding="utf-8").rstrip("\r\n")
 
 
 def _tell_missing(digests: tuple[str, ...]) -> None:
     for digest in digests:
-        _complain(say("Missing or damaged when the backup was made: %(digest)s", digest=digest))
+        print_error(say("Missing or damaged when the backup was made: %(digest)s", digest=digest))
 
 
 def _out(file: Path, error: OSError) -> None:
-    _complain(say("%(file)s: %(reason)s", file=file, reason=error.strerror or error))
+    print_error(say("%(file)s: %(reason)s", file=file, reason=error.strerror or error))
     sys.exit(1)

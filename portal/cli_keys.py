@@ -1,6 +1,6 @@
-"""``portal secret`` and ``portal log-key``: keys are changed while people work, old and new side by side.
+"""``rensho secret`` and ``rensho log-key``: keys are changed while people work, old and new side by side.
 
-And ``portal attest``, which shows whether the log's witnesses know its key.
+And ``rensho attest``, which shows whether the log's witnesses know its key.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import attesting, keys, log
 from portal.audit.note import NoteError
-from portal.cli import _complain, _require_database, _settings, _tell, group
+from portal.cli.base import get_settings, group, print_error, print_message, require_database
 from portal.config import SECRET_BEFORE
 from portal.db import Base
 from portal.kernel.act import Act, system_act
@@ -54,7 +54,7 @@ def renew(session: Session, act: Act, *, secrets: Secrets) -> tuple[int, int]:
 
 @group.group("secret")
 def secret_() -> None:
-    """The secret that cookies, forms and kept values rest on."""
+    """Rotate the secret for cookies and encrypted values."""
 
 
 @secret_.command("change")
@@ -63,10 +63,10 @@ def change_secret() -> None:
 
     It is until its file is removed.
     """
-    folder = _settings().keys_dir
+    folder = get_settings().keys_dir
     now, before = folder / "secret", folder / SECRET_BEFORE
     if "RENSHO_SECRET_KEY" in os.environ:
-        _complain(
+        print_error(
             say(
                 "The secret is in the settings. Put the old one into RENSHO_SECRET_KEY_ALSO, a new one into "
                 "RENSHO_SECRET_KEY, and start all processes anew."
@@ -74,25 +74,25 @@ def change_secret() -> None:
         )
         sys.exit(2)
     if before.exists():
-        _complain(say("The secret before this one is still good too. Remove %(file)s first.", file=before))
+        print_error(say("The secret before this one is still good too. Remove %(file)s first.", file=before))
         sys.exit(1)
     keys.write_whole(before, now.read_bytes(), 0o600, replace=True)
     keys.write_whole(now, os.urandom(32).hex().encode(), 0o600, replace=True)
-    _tell(say("There is a new secret. Start the portal, then run: portal secret renew"))
+    print_message(say("There is a new secret. Start the portal, then run: rensho secret renew"))
 
 
 @secret_.command("renew")
 def renew_secret() -> None:
     """Encrypt second factors, client secrets and the like anew, so that the old secret may go."""
-    _require_database()
-    done, lost = db.run(renew, system_act(datetime.now(UTC)), secrets=_settings().secrets)
-    _tell(
+    require_database()
+    done, lost = db.run(renew, system_act(datetime.now(UTC)), secrets=get_settings().secrets)
+    print_message(
         say_n(
             "%(n)s value is under the secret of today.", "%(n)s values are under the secret of today.", done
         )
     )
     if lost:
-        _complain(
+        print_error(
             say_n(
                 "%(n)s value is under a secret that is not known here, and was left alone.",
                 "%(n)s values are under a secret that is not known here, and were left alone.",
@@ -100,42 +100,47 @@ def renew_secret() -> None:
             )
         )
         sys.exit(1)
-    _tell(say("Twelve hours after the last process was started anew, nothing needs the old secret any more."))
+    print_message(
+        say("Twelve hours after the last process was started anew, nothing needs the old secret any more.")
+    )
 
 
 @group.group("log-key")
 def log_key() -> None:
-    """The key that signs the log."""
+    """Rotate the key that signs the log."""
 
 
 @log_key.command("change")
 def change_log_key() -> None:
     """Make a new key for the log; the old one signs beside it until its file is removed."""
-    _require_database()
-    path: Path = _settings().keys_dir / "log.seed"
+    require_database()
+    path: Path = get_settings().keys_dir / "log.seed"
     try:
         made = keys.change_key(path, current_app.extensions["rensho-log-key"].origin)
     except NoteError as error:
-        _complain(error.sentence)
+        print_error(error.sentence)
         sys.exit(1)
     told = {"vkey": made.vkey, "before": made.earlier[-1].vkey}
     db.run(log.append, system_act(datetime.now(UTC)), log.KEY_CHANGED, made.verifier.key_id.hex(), told)
-    _tell(say("The log’s key is now %(key)s. Start all processes anew.", key=made.vkey))
-    _tell(say("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
+    print_message(say("The log’s key is now %(key)s. Start all processes anew.", key=made.vkey))
+    print_message(say("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
 
 
 @group.command("attest")
 def attest() -> None:
-    """Have the log's witnesses and time-stamp authorities sign its latest checkpoint now."""
-    _require_database()
+    """Have the latest log checkpoint attested now.
+
+    Contacts the configured witnesses and timestamp authorities.
+    """
+    require_database()
     house, act = current_app.extensions["rensho-house"], system_act(datetime.now(UTC))
     if not house.attesters:
-        _complain(say("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
+        print_error(say("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
         sys.exit(2)
     db.run(log.sign_checkpoint, act, key=house.log_key)
     failed = [(name, why) for name, why in attesting.attest(act, house.attesters, at_once=True) if why]
     for one in db.read(attesting.latest, act):
-        _tell(say("Entries attested by %(name)s: %(size)s", name=one.name, size=one.size))
+        print_message(say("Entries attested by %(name)s: %(size)s", name=one.name, size=one.size))
     for name, why in failed:
-        _complain(say("%(name)s has not attested the log. %(reason)s", name=name, reason=why))
+        print_error(say("%(name)s has not attested the log. %(reason)s", name=name, reason=why))
     sys.exit(1 if failed else 0)

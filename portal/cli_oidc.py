@@ -1,27 +1,27 @@
-"""``portal oidc …``: companies' identity providers from the command line, as on their pages."""
+"""``rensho oidc …``: companies' identity providers from the command line, as on their pages."""
 
 from __future__ import annotations
 
 import sys
 from datetime import UTC, datetime, timedelta
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.cli import _complain, _fail, _require_database, _settings, _tell, group
-from portal.identity import service as identity
+from portal.cli.base import exit_with_error, get_settings, group, print_error, print_message, require_database
 from portal.kernel.act import Act, system_act
 from portal.kernel.errors import Refused
 from portal.kernel.sentence import say
-from portal.members import service as members
+
+if TYPE_CHECKING:
+    from portal.identity import service as identity
 
 
 @group.group("oidc")
 def oidc() -> None:
-    """Sign-in with companies' own accounts: list, add, test, disable."""
-    _require_database()
+    """Manage single sign-on providers."""
 
 
 def _act() -> Act:
@@ -29,12 +29,18 @@ def _act() -> Act:
 
 
 def _setup() -> identity.Setup:
-    return identity.setup_of(_settings())
+    from portal.identity import service as identity
+
+    return identity.setup_of(get_settings())
 
 
 @oidc.command("list")
 def list_() -> None:
     """Every provider: id, state, code of the member, issuer, mail domains."""
+    from portal.identity import service as identity
+    from portal.members import service as members
+
+    require_database()
 
     def found(session: Session, act: Act) -> list[tuple[identity.ProviderView, str]]:
         views = identity.all_providers(session, act)
@@ -57,6 +63,10 @@ def list_() -> None:
 @click.option("--secret", prompt="Client secret", hide_input=True, help="asked for if it is not given")
 def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> None:
     """Let a member's people sign in with their company's accounts."""
+    from portal.identity import service as identity
+    from portal.members import service as members
+
+    require_database()
     max_age = None if no_auth_time else timedelta(hours=hours)
 
     def enter(session: Session, act: Act) -> identity.ProviderView:
@@ -70,35 +80,43 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
     try:
         added = db.run(enter, _act())
     except Refused as error:
-        _fail(error)
-        raise
+        exit_with_error(error)
     click.echo(added.id)
-    _tell(say("The redirect address to register there: %(address)s", address=_setup().redirect_uri(added.id)))
+    print_message(
+        say("The redirect address to register there: %(address)s", address=_setup().redirect_uri(added.id))
+    )
 
 
 @oidc.command("test")
 @click.argument("provider_id")
 def test(provider_id: str) -> None:
     """Ask a provider what it says of itself; the status is 1 if nobody could sign in with it."""
+    from portal.identity import service as identity
+
+    require_database()
     try:
         asked = identity.ask_provider(_act(), provider_id=provider_id, setup=_setup())
     except Refused as error:
-        _fail(error)
-        raise
+        exit_with_error(error)
     for problem in asked.problems:
-        _complain(problem)
+        print_error(problem)
     if asked.problems:
         sys.exit(1)
-    _tell(say("Everything fits."))
+    print_message(say("Everything fits."))
 
 
 @oidc.command("disable")
 @click.argument("provider_id")
 def disable(provider_id: str) -> None:
     """Let nobody in through a provider any more; sessions begun with it end, its people are told."""
+    from portal.identity import service as identity
+
+    require_database()
     try:
         db.run(identity.disable_provider, _act(), provider_id=provider_id)
     except Refused as error:
-        _fail(error)
+        exit_with_error(error)
     else:
-        _tell(say("The provider is out of use; who had signed in with it is signed out and told by mail."))
+        print_message(
+            say("The provider is out of use; who had signed in with it is signed out and told by mail.")
+        )

@@ -14,7 +14,9 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from zoneinfo import ZoneInfo
 
-ROOT = Path(__file__).resolve().parent.parent
+from portal.kernel.paths import PACKAGE_DIR, get_default_data_dir
+
+ROOT = PACKAGE_DIR.parent
 MEMORY = Path("/dev/shm")  # noqa: S108 - what is made in it is for us alone, which is checked
 SECRET_BEFORE = "secret.before"  # noqa: S105 - a file's name
 LOOPBACK = frozenset({"localhost", "127.0.0.1", "::1"})
@@ -166,7 +168,7 @@ def _secret(env: Mapping[str, str], data_dir: Path) -> str:
 
 
 def _secret_also(env: Mapping[str, str], data_dir: Path) -> str:
-    """The other secret that is taken too: the one that `portal secret change` put aside, or a given one."""
+    """The other secret that is taken too: the one that `rensho secret change` put aside, or a given one."""
     given = _kept_secret(env, "RENSHO_SECRET_KEY_ALSO")
     if given and len(given) < 32:
         raise BadSetting("RENSHO_SECRET_KEY_ALSO has fewer than 32 characters; no secret here ever had.")
@@ -277,7 +279,7 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
     Raises `BadSetting` with a sentence that names the variable.
     """
     env = os.environ if env is None else env
-    data_dir = Path(env.get("RENSHO_DATA", str(ROOT / "var"))).resolve()
+    data_dir = Path(env.get("RENSHO_DATA", get_default_data_dir())).resolve()
     data_dir.mkdir(parents=True, exist_ok=True)
     base_url = env.get("RENSHO_BASE_URL", f"http://localhost:{env.get('PORT', '8000')}").rstrip("/")
     if not _is_address(base_url):

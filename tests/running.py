@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from urllib.request import urlopen
 
 from playwright.sync_api import Browser, sync_playwright
 
+from tests.cli.runner import build_environment
 from tests.needs import CHROMIUM, chromium
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -45,29 +45,31 @@ def running_portal(
     workers: int = 2,
     **env: str,
 ) -> Iterator[Running]:
-    """Web and worker as ``make run`` starts them, on *port* or a free one, stopped at the end."""
+    """Run ``rensho up`` on *port*, or on a free one, until the block ends."""
     port = port or free_port()
     log = data.parent / f"{data.name}.log"
-    environment = {
-        **{key: value for key, value in os.environ.items() if not key.startswith("RENSHO_")},
-        "RENSHO_DATA": str(data), "PORT": str(port), "RENSHO_DEMO": "yes" if demo else "no", "LANG": "C.UTF-8",
-        "PYTHONUNBUFFERED": "1", **env,
-    }  # fmt: skip
+    settings = {"RENSHO_DATA": str(data), "PORT": str(port), "RENSHO_DEMO": "yes" if demo else "no", **env}
+    command = [sys.executable, "-m", "portal", "up", "--workers", str(workers)]
+    with running_server(command, log, build_environment(**settings), seconds=seconds) as process:
+        yield Running(f"http://localhost:{port}", data, log.read_text(), process.pid)
+
+
+@contextmanager
+def running_server(
+    command: list, log: Path, env: dict[str, str], *, cwd: Path = ROOT, seconds: float = 90
+) -> Iterator[subprocess.Popen]:
+    """Start ``rensho up`` or ``rensho demo``, wait until it is ready, and stop it as Ctrl-C would."""
     with log.open("wb") as output:
         process = subprocess.Popen(
-            [sys.executable, "-m", "flask", "--app", "wsgi", "portal", "up", "--workers", str(workers)], cwd=ROOT, env=environment, stdout=output, stderr=output, start_new_session=True,
-        )  # fmt: skip
+            command, cwd=cwd, env=env, stdout=output, stderr=output, start_new_session=True
+        )
     try:
-        url = f"http://localhost:{port}"
         until = time.monotonic() + seconds
         while "Rensho is at" not in log.read_text():
             if process.poll() is not None or time.monotonic() > until:
                 raise RuntimeError(f"the portal did not start:\n{log.read_text()}")
-            time.sleep(0.1)
-        with urlopen(f"{url}/healthz", timeout=5):
-            pass
-        time.sleep(0.2)  # the lines after the address
-        yield Running(url, data, log.read_text(), process.pid)
+            time.sleep(0.05)
+        yield process
     finally:
         if process.poll() is None:
             process.send_signal(signal.SIGINT)

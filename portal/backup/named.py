@@ -52,7 +52,7 @@ def _found(session: Session, among: Iterable[sa.Column[object]], what: re.Patter
 
 
 def check(digests: Iterable[str], files: FileStore) -> list[tuple[bool, Sentence]]:
-    """What ``portal doctor`` says after reading all of these files: each finding with whether it is good.
+    """What ``rensho doctor`` says after reading all of these files: each finding with whether it is good.
 
     Not within a transaction: it may take hours.
     """

@@ -12,6 +12,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import unquote
 
 import sqlalchemy as sa
 from sqlalchemy import event
@@ -21,6 +22,7 @@ from sqlalchemy.orm import sessionmaker
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from portal.db.sessions import Reading
+from portal.kernel.extras import POSTGRES
 
 SQLITE_PRAGMAS: tuple[str, ...] = (
     "journal_mode=WAL",
@@ -128,6 +130,15 @@ class Database:
         self.sessions = sessionmaker(self.write, expire_on_commit=False)
         self.readers = sessionmaker(self.read, class_=Reading, expire_on_commit=False, autoflush=False)
 
+    @property
+    def location(self) -> str:
+        """The SQLite file's path, or the PostgreSQL URL without its password. Safe to print."""
+        url = sa.make_url(self.url)
+        if self.is_sqlite:
+            return url.database or ""
+        secrets = [name for name in url.query if "password" in name or "secret" in name]
+        return unquote(url.difference_update_query(secrets).render_as_string(hide_password=True))
+
     def _sqlite_engine(self, *, read_only: bool) -> Engine:
         engine = sa.create_engine(self.url, connect_args={"timeout": _PATIENCE}, **_POOL)
         folder = Path(engine.url.database or "").parent
@@ -158,6 +169,7 @@ class Database:
         return engine
 
     def _postgres_engine(self, limits: Limits) -> Engine:
+        POSTGRES.require_installed()
         asked = sa.make_url(self.url).query
         sooner = {name: value for name, value in _LOST_LINE.items() if name not in asked}
         engine = sa.create_engine(self.url, connect_args=sooner, **_POOL)

@@ -5,19 +5,18 @@ from __future__ import annotations
 import logging
 import time
 from functools import cache
-from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 import sqlalchemy as sa
 from sqlalchemy.exc import OperationalError
 
 from portal.db.engines import Database
+from portal.kernel.paths import MIGRATIONS_DIR
 
 if TYPE_CHECKING:
     from alembic.config import Config
 
 
-_SCRIPTS: Final = Path(__file__).resolve().parents[2] / "migrations"
 _MIGRATION_LOCK = 7_205_759_403  # any number, the same for all nodes
 _IN_USE: Final = {"55P03", "40P01"}  # lock not available, deadlock
 _PAUSE: Final = 10.0
@@ -37,14 +36,14 @@ def _migrations() -> Config:
     from alembic.config import Config
 
     config = Config()
-    config.set_main_option("script_location", str(_SCRIPTS))
+    config.set_main_option("script_location", str(MIGRATIONS_DIR).replace("%", "%%"))
     return config
 
 
 @cache
 def _numbers() -> frozenset[str]:
     """Those of all migrations, by the names of their files: Alembic (12 MB) is loaded only to migrate."""
-    return frozenset(path.name[:4] for path in _SCRIPTS.glob("versions/[0-9]*.py"))
+    return frozenset(path.name[:4] for path in MIGRATIONS_DIR.glob("versions/[0-9]*.py"))
 
 
 def _head() -> str:

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.desk.keeping import CHOSEN, kept_for
 from portal.identity import service as identity
-from portal.kernel.act import Act
+from portal.kernel.act import Act, system_act
 from portal.members import forgetting as registry
 from portal.members import service as members
 from portal.notifications import outbox
@@ -44,3 +45,8 @@ def forget(session: Session, act: Act) -> Mapping[str, int]:
     if found:
         log.append(session, act, "desk:data:forgotten", "data", found)
     return found
+
+
+def read_retention_period(key: str) -> timedelta:
+    """Return how long the association retains one kind of data (see `portal.desk.keeping`)."""
+    return db.read(periods, system_act(datetime.now(UTC)))[key]

@@ -17,10 +17,11 @@ from typing import Final
 from portal.config import ROOT
 from portal.desk import prose
 from portal.desk.leaflet import Shown, leaflet
+from portal.kernel.paths import STATIC_DIR
 from portal.letters.layout_frame import WIDTH
 from portal.paper.pictures import Unusable, read_png
 
-FOLDER: Final = ROOT / "static" / "guides"
+FOLDER: Final = STATIC_DIR / "guides"
 PICTURES: Final = ROOT / "docs" / "pictures"
 GUIDES: Final = ("member", "staff")
 DAY: Final = date(2026, 11, 26)

@@ -12,10 +12,10 @@ import tomllib
 from datetime import date, timedelta
 from typing import Final
 
-from portal.config import ROOT
 from portal.drafting.soundness import country_of, is_working_day
+from portal.kernel.paths import PACKAGE_DIR
 
-FOLDER: Final = ROOT / "portal" / "rehearsal" / "example"
+FOLDER: Final = PACKAGE_DIR / "rehearsal" / "example"
 LEAST: Final = timedelta(weeks=6)
 """Until the first demand is due: time to read, to vote, to countersign, and for the addressee to answer."""
 

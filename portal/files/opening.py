@@ -8,13 +8,15 @@ from urllib.parse import urlsplit
 from portal.config import Settings
 from portal.files.place import Folder
 from portal.files.store import FileStore
+from portal.kernel.extras import S3
 
 
 def open_files(settings: Settings, folder: Path) -> FileStore:
     """The files of *folder*; with a bucket in the settings, those that are there under the folder's name."""
     if not settings.files_at:
         return FileStore(Folder(folder))
-    from portal.files.bucket import open_bucket  # loads a library that few need
+    S3.require_installed()
+    from portal.files.bucket import open_bucket
 
     parts = urlsplit(settings.files_at)
     bucket = open_bucket(

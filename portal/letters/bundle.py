@@ -59,7 +59,7 @@ FILES: Final[tuple[tuple[str, Sentence], ...]] = (
     (r"association/receipts/.*", say("the receipt of a member’s sign-off")),
     (r"(association/)?exhibits/.*", say("an exhibit, as it was captured")),
     (r"own/receipt\.pdf", say("the receipt on paper, with the file beside it embedded")),
-    (r"own/receipt(\.proof)?\.json", say("the receipt for programs: portal verify-receipt reads it")),
+    (r"own/receipt(\.proof)?\.json", say("the receipt for programs: rensho verify-receipt reads it")),
 )  # fmt: skip
 
 
@@ -113,7 +113,7 @@ _STEPS: Final = (
     ),
     say(
         "Drop the PDF onto the portal’s page “Check a letter”, or check it without any network with the free "
-        "software: portal verify --offline --key checking/log.vkey --cert checking/seal.pem "
+        "software: rensho verify --offline --key checking/log.vkey --cert checking/seal.pem "
         "--proof checking/letter.tlog-proof public/letter.public.pdf"
     ),
     say(

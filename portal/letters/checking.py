@@ -197,10 +197,7 @@ def check_file(
     With *offline* the register is not asked, and proof, certificate and key are only those given.
     """
     if offline:
-        verdict = verify_in_subprocess(
-            path, certificate_pem=certificate, log_vkey=vkey, proof_text=proof, register=None
-        )
-        return Checked(verdict, None)
+        return check_file_offline(path, certificate=certificate, vkey=vkey, proof=proof)
     from portal.kernel.digest import digest_bytes
 
     data = path.read_bytes()
@@ -217,6 +214,16 @@ def check_file(
         seconds=SECONDS if entry else UNKNOWN_SECONDS,
     )
     return Checked(verdict, entry)
+
+
+def check_file_offline(
+    path: Path, *, certificate: str | None, vkey: str | None, proof: str | None
+) -> Checked:
+    """Verify the file at *path* with only the given certificate (PEM), log key and proof."""
+    verdict = verify_in_subprocess(
+        path, certificate_pem=certificate, log_vkey=vkey, proof_text=proof, register=None
+    )
+    return Checked(verdict, None)
 
 
 def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: House) -> str:
@@ -280,7 +287,7 @@ def seal_health(house: House, at: datetime) -> list[tuple[bool, Sentence]]:
 
 
 def health(session: Session, act: Act, *, house: House) -> list[tuple[bool, Sentence]]:
-    """What `portal doctor` reports: each finding with whether it is good."""
+    """What `rensho doctor` reports: each finding with whether it is good."""
     findings: list[tuple[bool, Sentence]] = []
     checked = recheck.check(session, house.log_key)
     if checked.is_sound:

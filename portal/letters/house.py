@@ -12,6 +12,7 @@ from portal.audit.keys import LogKey, load_or_make_signer, settled_origin
 from portal.config import Settings
 from portal.files.opening import open_files
 from portal.files.store import FileStore
+from portal.kernel.extras import PKCS11
 from portal.letters.seal import Sealer, change_passphrase, load_sealer, make_self_made_ca
 
 
@@ -74,7 +75,8 @@ def _anchor(url: str) -> attesting.Attester:
 def _sealer(settings: Settings) -> Sealer:
     """The seal's key from where the settings have it; without any, a self-made one."""
     if settings.seal_module:
-        from portal.letters.seal_token import Token, load_token_sealer  # loads a library that few need
+        PKCS11.require_installed()
+        from portal.letters.seal_token import Token, load_token_sealer
 
         token = Token(settings.seal_module, settings.seal_passphrase, settings.seal_token, settings.seal_key)
         return load_token_sealer(token, settings.seal_certificates)

@@ -28,11 +28,12 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.config import LOOPBACK, ROOT, Settings
+from portal.config import LOOPBACK, Settings
 from portal.jobs.queue import delay
 from portal.kernel.act import Act, system_act
 from portal.kernel.addressing import salutation
 from portal.kernel.dates import Style, write_instant
+from portal.kernel.paths import TEMPLATES_DIR
 from portal.kernel.sentence import say, say_n, text_in
 from portal.kernel.states import move
 from portal.notifications import headers, mailer
@@ -56,7 +57,7 @@ SLICE: Final = 0.4
 """Seconds for which it goes on beyond those. It is called every second, and leaves the rest to people."""
 SECONDS: Final = 5.0
 """After these it begins no message at all."""
-TEMPLATES: Final = ROOT / "templates" / "mail"
+TEMPLATES: Final = TEMPLATES_DIR / "mail"
 
 
 # --- writing --------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""Whether this installation can work now: one list of checks, asked by ``/readyz`` and by ``portal doctor``.
+"""Whether this installation can work now: one list of checks, asked by ``/readyz`` and by ``rensho doctor``.
 
 Each takes milliseconds, whatever the installation holds. What reads everything there is (the whole log,
 every registered file) is asked by ``doctor`` alone, in `portal.letters.checking` and
@@ -74,7 +74,7 @@ def _database(_house: House, act: Act) -> Sentence | None:
 
 def _migrations(_house: House, _act: Act) -> Sentence | None:
     if db.is_behind(db.current()):
-        return say("The database lacks migrations of this program. Run `flask --app wsgi portal init`.")
+        return say("The database lacks migrations of this program. Run `rensho init`.")
     return None
 
 

@@ -11,6 +11,7 @@ from wtforms.widgets import HiddenInput
 from portal import db
 from portal.kernel.act import Act, Permission
 from portal.kernel.errors import Invalid, Problem, Stale
+from portal.kernel.extras import READINGS
 from portal.kernel.sentence import say_n
 from portal.web.requests import Form, current_act, route
 from portal.web.responses import done_for_now
@@ -56,7 +57,17 @@ def readings(campaign_id: str) -> ResponseReturnValue:
         else:
             return _done(count, act, campaign_id, first)
     onward = found.following and url_for(".readings", campaign_id=campaign_id, after=found.following)
-    page = rendered("readings", act, campaign_id, found=found, form=form, problems=problems, onward=onward)
+    hint = None if READINGS.is_installed() else READINGS.install_hint
+    page = rendered(
+        "readings",
+        act,
+        campaign_id,
+        found=found,
+        form=form,
+        problems=problems,
+        onward=onward,
+        install_hint=hint,
+    )
     return page, 422 if form.errors or problems else 200
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
+from portal.kernel.extras import READINGS
 from portal.kernel.folding import katakana
 
 if TYPE_CHECKING:
@@ -29,9 +30,9 @@ def suggest(title: str) -> str:
     """The reading of *title* in katakana, without punctuation; empty where any part of it is not known.
 
     Kana stand for themselves. The first call loads the dictionary, which takes about a fifth of a second and
-    40 MB.
+    40 MB. Without the ``readings`` extra there are no suggestions.
     """
-    if not is_japanese(title) or _UNSURE.search(title):
+    if not is_japanese(title) or _UNSURE.search(title) or not READINGS.is_installed():
         return ""
     words: list[str] = [""]
     # One for each call: they must not be shared between threads, and cost nothing.
@@ -63,7 +64,11 @@ class Word:
 
 
 def words(text: str) -> tuple[Word, ...]:
-    """The words of a Japanese text without spaces and punctuation, however they are spelled."""
+    """The words of a Japanese text without spaces and punctuation, however they are spelled.
+
+    Raises `MissingExtraError` without the ``readings`` extra.
+    """
+    READINGS.require_installed()
     return tuple(
         Word(
             one.surface(),

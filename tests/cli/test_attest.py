@@ -17,7 +17,7 @@ from tests.whole.small import small_app
 
 @pytest.fixture
 def attested(tmp_path, sqlite_template, monkeypatch):
-    monkeypatch.setattr("portal.cli_keys._require_database", lambda: None)  # its tables are from the models
+    monkeypatch.setattr("portal.cli_keys.require_database", lambda: None)  # its tables are from the models
     (tmp_path / "keys").mkdir()
     key = log.load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
     with Witness(key.vkey) as witness, Authorities() as authorities:

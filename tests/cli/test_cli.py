@@ -15,7 +15,6 @@ from pathlib import Path
 from urllib.request import urlopen
 
 import pytest
-from click.testing import Result
 
 from portal import db
 from portal.app import create_app, make_worker
@@ -28,8 +27,9 @@ from portal.members import service as members
 from portal.notifications import outbox
 from portal.rehearsal import demo, play
 from portal.signoffs import service as signoffs
+from tests.cli.runner import run_command
 from tests.conftest import make_act
-from tests.rehearsal.files import portal, rehearse, verify_offline, write_inputs
+from tests.rehearsal.files import rehearse, verify_offline, write_inputs
 from tests.running import ROOT, free_port, running_portal
 
 UNSET = "not set up"
@@ -82,7 +82,7 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def in_use_with_demo(data: Path) -> House:
-    assert portal(data, "init").returncode == 0
+    assert run_command(data, "init").returncode == 0
     house = in_use(data)
     demo.ensure(datetime.now(UTC), house)
     return house
@@ -108,18 +108,14 @@ def letter_in(data: Path, edition: str = "public") -> Path:
     return data.parent / "files" / f"letter.{edition}.pdf"
 
 
-def typed(data: Path, *arguments: object) -> Result:
-    """A command in this process, for the many ways of getting one wrong."""
-    app = create_app(from_environment({"RENSHO_DATA": str(data)}))
-    return app.test_cli_runner().invoke(args=["portal", *map(str, arguments)])
-
-
 # --- init -----------------------------------------------------------------------------------------
 
 
 def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     data = tmp_path / "data"
-    said = portal(data, "init", "--admin", "sakura@alliance.example", "--name", "雲野 さくら", PORT="8123")
+    said = run_command(
+        data, "init", "--admin", "sakura@alliance.example", "--name", "雲野 さくら", PORT="8123"
+    )
     assert said.returncode == 0, said.stderr
     assert "The database is at the newest migration." in said.stdout
     (token,) = re.findall(r"sakura@alliance\.example .* http://localhost:8123/invitation/(\S+)", said.stdout)
@@ -137,7 +133,7 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     with pytest.raises(Refused):
         db.run(members.accept_invitation, stranger, token=token, name="Somebody", password=play.PASSWORD)
 
-    again = portal(data, "init", "--admin", "makoto@alliance.example")
+    again = run_command(data, "init", "--admin", "makoto@alliance.example")
     assert again.returncode == 1
     assert "/invitation/" not in again.stdout
     assert again.stderr.strip()
@@ -146,11 +142,11 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
 
 def test_init_twice_changes_nothing_and_a_bad_address_is_refused(tmp_path):
     data = tmp_path / "data"
-    assert portal(data, "init").returncode == 0
+    assert run_command(data, "init").returncode == 0
     keys = {path: path.read_bytes() for path in (data / "keys").iterdir()}
-    assert portal(data, "init").returncode == 0
+    assert run_command(data, "init").returncode == 0
     assert {path: path.read_bytes() for path in (data / "keys").iterdir()} == keys
-    bad = portal(data, "init", "--admin", "not an address")
+    bad = run_command(data, "init", "--admin", "not an address")
     assert bad.returncode == 1
     assert "Traceback" not in bad.stderr
 
@@ -160,16 +156,16 @@ def test_init_twice_changes_nothing_and_a_bad_address_is_refused(tmp_path):
 
 def test_worker_once_does_what_is_due_and_stops(tmp_path):
     data = tmp_path / "data"
-    assert portal(data, "worker", "--once").returncode == 2  # no database
-    portal(data, "init")
+    assert run_command(data, "worker", "--once").returncode == 2  # no database
+    run_command(data, "init")
     in_use(data)
     db.run(add_message, system_act(datetime.now(UTC)))
     assert not (data / "outbox").exists()
-    said = portal(data, "worker", "--once")
+    said = run_command(data, "worker", "--once")
     assert said.returncode == 0, said.stderr
     (mail,) = (data / "outbox").glob("*.eml")
     assert "To: naoko@takahashi-eizo.example" in mail.read_text()
-    assert portal(data, "worker", "--once").returncode == 0
+    assert run_command(data, "worker", "--once").returncode == 0
     assert list((data / "outbox").glob("*.eml")) == [mail]
 
 
@@ -182,7 +178,7 @@ def add_message(session, act):
 
 def test_a_worker_stops_on_sigterm(tmp_path):
     data = tmp_path / "data"
-    portal(data, "init")
+    run_command(data, "init")
     process = subprocess.Popen(
         [sys.executable, "-m", "flask", "--app", "wsgi", "portal", "worker"],
         cwd=ROOT, env={**os.environ, "RENSHO_DATA": str(data)}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
@@ -214,33 +210,33 @@ def wait_until(true, seconds: float = 30) -> None:
 
 def test_verify_says_genuine_of_what_was_issued_and_altered_of_a_copy_with_a_byte_more(issued, tmp_path):
     for edition in ("addressee", "public"):
-        said = portal(issued, "verify", letter_in(issued, edition))
+        said = run_command(issued, "verify", letter_in(issued, edition))
         assert said.returncode == 0, said.stdout + said.stderr
         assert said.stdout.startswith("This file is genuine")
         assert f"edition: {edition}" in said.stdout
     copy = tmp_path / "copy.pdf"
     copy.write_bytes(letter_in(issued).read_bytes() + b"\n")
-    said = portal(issued, "verify", copy)
+    said = run_command(issued, "verify", copy)
     assert said.returncode == 1
     assert said.stdout.startswith("This file is not genuine")
     assert "NO " in said.stdout
 
 
 def test_verify_as_json_for_programs(issued, tmp_path):
-    said = portal(issued, "verify", "--json", letter_in(issued))
+    said = run_command(issued, "verify", "--json", letter_in(issued))
     assert said.returncode == 0
     verdict = json.loads(said.stdout)
     assert (verdict["genuine"], verdict["finding"]) == (True, "genuine")
     assert {step["outcome"] for step in verdict["steps"]} == {"passed"}
     assert verdict["facts"]["reference"].startswith("FCA-2")
     (tmp_path / "other.txt").write_text("Dear Sir or Madam")
-    said = portal(issued, "verify", "--json", tmp_path / "other.txt")
+    said = run_command(issued, "verify", "--json", tmp_path / "other.txt")
     assert said.returncode == 1
     assert json.loads(said.stdout)["finding"] == "unknown"
 
 
 def test_verify_speaks_japanese_where_the_terminal_does(issued):
-    said = portal(issued, "verify", letter_in(issued), LANG="ja_JP.UTF-8")
+    said = run_command(issued, "verify", letter_in(issued), LANG="ja_JP.UTF-8")
     assert said.returncode == 0
     assert re.match(r"[ぁ-んァ-ヶ一-龠]", said.stdout)
 
@@ -248,17 +244,17 @@ def test_verify_speaks_japanese_where_the_terminal_does(issued):
 def test_verify_tells_missing_files_and_a_missing_database_apart_from_a_bad_letter(tmp_path):
     letter = tmp_path / "letter.pdf"
     letter.write_bytes(b"%PDF-1.7")
-    said = typed(tmp_path / "data", "verify", tmp_path / "nowhere.pdf")
-    assert (said.exit_code, said.stderr) == (2, f"There is no file {tmp_path / 'nowhere.pdf'}.\n")
-    said = typed(tmp_path / "data", "verify", tmp_path)
-    assert said.exit_code == 2
-    said = typed(tmp_path / "data", "verify", letter)
-    assert said.exit_code == 2
+    said = run_command(tmp_path / "data", "verify", tmp_path / "nowhere.pdf")
+    assert (said.returncode, said.stderr) == (2, f"There is no file {tmp_path / 'nowhere.pdf'}.\n")
+    said = run_command(tmp_path / "data", "verify", tmp_path)
+    assert said.returncode == 2
+    said = run_command(tmp_path / "data", "verify", letter)
+    assert said.returncode == 2
     assert UNSET in said.stderr
     assert "--offline" in said.stderr
     for option in ("--key", "--cert", "--proof"):
-        said = typed(tmp_path / "data", "verify", "--offline", option, tmp_path / "nowhere", letter)
-        assert (said.exit_code, "nowhere" in said.stderr) == (2, True)
+        said = run_command(tmp_path / "data", "verify", "--offline", option, tmp_path / "nowhere", letter)
+        assert (said.returncode, "nowhere" in said.stderr) == (2, True)
 
 
 def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
@@ -273,16 +269,16 @@ def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
         "--proof",
         given.out / "letter.public.tlog-proof",
     ]
-    assert typed(data, "verify", "--offline", *full, letter).exit_code == 0
+    assert run_command(data, "verify", "--offline", *full, letter).returncode == 0
     for left_out in (0, 2, 4):
-        said = typed(data, "verify", "--offline", *full[:left_out], *full[left_out + 2 :], letter)
-        assert said.exit_code == 1
+        said = run_command(data, "verify", "--offline", *full[:left_out], *full[left_out + 2 :], letter)
+        assert said.returncode == 1
         assert said.stdout.startswith("Nothing shows that this file is a letter")
     # What is no key, certificate or proof at all is none, and no trouble of the program's.
     for wrong in (1, 3, 5):
         given_wrongly = [*full[:wrong], letter, *full[wrong + 1 :]]
-        said = typed(data, "verify", "--offline", *given_wrongly, letter)
-        assert said.exit_code == 1, said
+        said = run_command(data, "verify", "--offline", *given_wrongly, letter)
+        assert said.returncode == 1, said
         assert "Traceback" not in said.stderr
         assert not said.stdout.startswith("This file is genuine")
     copy = tmp_path / "copy.pdf"
@@ -295,8 +291,8 @@ def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
 
 
 def test_doctor_finds_a_sound_installation_sound(issued, tmp_path):
-    assert portal(tmp_path / "none", "doctor").returncode == 2
-    said = portal(issued, "doctor")
+    assert run_command(tmp_path / "none", "doctor").returncode == 2
+    said = run_command(issued, "doctor")
     assert said.returncode == 0, said.stdout + said.stderr
     assert "BAD" not in said.stdout
     assert re.search(r"^ok  The log is whole: \d+ entries\.$", said.stdout, re.MULTILINE)
@@ -320,7 +316,7 @@ def change_a_log_row(data: Path) -> None:
 
 def test_doctor_finds_a_changed_log_row(spoiled):
     change_a_log_row(spoiled)
-    said = portal(spoiled, "doctor")
+    said = run_command(spoiled, "doctor")
     assert said.returncode == 1, said.stdout + said.stderr
     assert said.stdout.count("BAD") >= 1
     assert "The log is whole" not in said.stdout
@@ -339,7 +335,7 @@ def test_doctor_finds_a_missing_or_damaged_registered_file(spoiled, how):
     else:
         stored.chmod(0o644)
         stored.write_bytes(stored.read_bytes()[:-1])
-    said = portal(spoiled, "doctor")
+    said = run_command(spoiled, "doctor")
     assert said.returncode == 1
     assert re.search(r"^BAD sha256:[0-9a-f]{64}: .*(missing|damaged)", said.stdout, re.MULTILINE), said.stdout
     assert "The log is whole" in said.stdout
@@ -355,6 +351,7 @@ def test_up_starts_answers_keeps_what_was_done_and_stops_quickly(tmp_path):
         with urlopen(f"{first.url.replace('localhost', '127.0.0.1')}/", timeout=5) as page:
             assert page.status == 200
         assert all(address in first.said for address in (demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.SHOWN))
+        assert first.said.startswith(f"Data folder: {data}\nDatabase: {data / 'rensho.db'}\n")
         asked_to_stop = time.monotonic()
     assert time.monotonic() - asked_to_stop < 10
     in_use(data)
@@ -418,12 +415,10 @@ def test_up_says_that_the_port_is_taken(tmp_path, somebody):
         with running_portal(tmp_path / "first") as running:
             said = up(tmp_path / "data", int(running.url.rpartition(":")[2]))
     assert said.returncode == 1
-    assert re.search(
-        r"^Port \d+ of this machine cannot be used .* PORT=\d+ make run$", said.stderr, re.MULTILINE
-    )
+    assert re.search(r"^Port \d+ of this machine cannot be used .* PORT=\d+$", said.stderr, re.MULTILINE)
     assert "Traceback" not in said.stderr
     assert "Rensho is at" not in said.stdout
 
 
 def up(data: Path, port: int) -> subprocess.CompletedProcess:
-    return portal(data, "up", PORT=str(port), seconds=60)
+    return run_command(data, "up", PORT=str(port))

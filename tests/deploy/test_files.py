@@ -69,8 +69,12 @@ def test_the_image_runs_as_nobody_and_holds_no_secret():
     assert (ROOT / ".dockerignore").read_text("utf-8").splitlines()[1] == "*"
     assert set(let_in) == {
         "Makefile",
+        "README.md",
+        "deploy/build_hook.py",
         "migrations",
         "portal",
+        "pyproject.toml",
+        "requirements-build.txt",
         "requirements.txt",
         "static",
         "templates",

@@ -31,7 +31,11 @@ from tests import again
 from tests.faults.failing import BROKEN, between, fail
 
 KINDS = ("sqlite", "postgresql")
-_OF_MANY = {"portal.api.serving._write", "portal.members.account_views.person", "portal.cli._with_person"}
+_OF_MANY = {
+    "portal.api.serving._write",
+    "portal.members.account_views.person",
+    "portal.cli.people._run_for_person",
+}
 """These run one of a table: the API's operations, or what is done to an account."""
 _LISTS = re.compile(r" UNION ALL .*| VALUES .*| IN \((?!SELECT)(?:[^()]|\([^()]*\))*\)|\d+")
 """What makes one statement many, by how many rows it is about."""

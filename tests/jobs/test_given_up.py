@@ -45,7 +45,7 @@ def test_it_is_shown_and_tried_again(site, given_up, monkeypatch, by):
             assert staff.post("/messages/jobs/repeat").status_code == 303
             worker.drain()
         else:
-            monkeypatch.setattr("portal.cli._require_database", lambda: None)  # made without migrations
+            monkeypatch.setattr("portal.cli.server.require_database", lambda: None)  # made without migrations
             site.app.extensions["rensho-worker"] = lambda: worker
             assert site.app.test_cli_runner().invoke(args="portal worker --again --once").exit_code == 0
     assert done == [{"which": 1}]
@@ -63,7 +63,7 @@ def test_it_is_dropped_with_its_error_but_only_if_it_was_seen(site, given_up, mo
     if by == "page":
         assert staff.post("/messages/jobs/dismiss", data={"shown": "1"}).status_code == 303
     else:
-        monkeypatch.setattr("portal.cli._require_database", lambda: None)
+        monkeypatch.setattr("portal.cli.server.require_database", lambda: None)
         assert site.app.test_cli_runner().invoke(args="portal worker --drop --once").exit_code == 0
     assert db.read(queue.in_trouble, site.stage.staff) == ()
     left = sa.select(Job.key).where(Job.kind == "letters.publish")

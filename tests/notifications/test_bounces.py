@@ -158,21 +158,16 @@ def test_a_refused_recipient_fails_at_once_and_tells_nothing(database, inbox, sm
     assert "abc123" not in row.last_error
 
 
-def test_the_command(database, tmp_path):
+def test_the_command(database, tmp_path, monkeypatch):
     from tests.identity.pages import small_app
 
     app = small_app(tmp_path / "data")
     row = sent()
     db.use(database)
-    from portal import cli
-
-    original, cli._require_database = cli._require_database, lambda: None
-    try:
-        result = app.test_cli_runner().invoke(
-            args=["portal", "bounces", "-"], input=io.BytesIO(report(f"<{row.id}@a.example>"))
-        )
-    finally:
-        cli._require_database = original
+    monkeypatch.setattr("portal.cli.mail.require_database", lambda: None)  # The tables come from the models.
+    result = app.test_cli_runner().invoke(
+        args=["portal", "bounces", "-"], input=io.BytesIO(report(f"<{row.id}@a.example>"))
+    )
     assert result.exit_code == 0, result.output
     assert "1" in result.output
     assert rows()[0].state is MessageState.bounced

@@ -1,14 +1,12 @@
 """The small invented association of these tests: four members, their works lists, and how to rehearse with them."""
 
-import os
 import subprocess
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 
 from portal.app import make_worker
 from portal.rehearsal import rehearsal
-from tests.running import ROOT
+from tests.cli.runner import run_command
 
 EDITIONS = ("addressee", "public")
 ALL_FILES = {
@@ -70,30 +68,11 @@ def rehearse(
     )  # fmt: skip
 
 
-def portal(
-    data: Path, *arguments: object, seconds: float = 120, **env: str
-) -> subprocess.CompletedProcess[str]:
-    """``flask --app wsgi portal …`` as a person types it, with *data* as the installation's folder."""
-    own = {key: value for key, value in os.environ.items() if not key.startswith("RENSHO_")}
-    own |= {
-        "RENSHO_DATA": str(data),
-        "LANG": "C.UTF-8",
-        "LC_ALL": "",
-        "LC_MESSAGES": "",
-        "FORCE_COLOR": "1",
-        **env,
-    }
-    return subprocess.run(
-        [sys.executable, "-m", "flask", "--app", "wsgi", "portal", *map(str, arguments)],
-        cwd=ROOT, env=own, capture_output=True, text=True, timeout=seconds, stdin=subprocess.DEVNULL, check=False,
-    )  # fmt: skip
-
-
 def verify_offline(
     data: Path, file: Path, beside: Path, edition: str, *more: str
 ) -> subprocess.CompletedProcess[str]:
-    """``portal verify --offline`` of *file* with the key, certificate and proof of the rehearsal in *beside*."""
-    return portal(
+    """``rensho verify --offline`` of *file* with the key, certificate and proof of the rehearsal in *beside*."""
+    return run_command(
         data, "verify", "--offline", "--key", beside / "log.vkey", "--cert", beside / "seal.pem",
         "--proof", beside / f"letter.{edition}.tlog-proof", *more, file,
     )  # fmt: skip

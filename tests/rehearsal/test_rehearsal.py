@@ -17,6 +17,7 @@ from portal.letters.layout import letter_pdf
 from portal.letters.verification import verify_bytes
 from portal.notifications import mailer
 from portal.rehearsal.inputs import EXAMPLE
+from tests.cli.runner import run_command
 from tests.paper.reading import tool
 
 from .files import (
@@ -25,7 +26,6 @@ from .files import (
     IN_ORDER,
     MEMBERS,
     Inputs,
-    portal,
     rehearse,
     verify_offline,
     write_inputs,
@@ -52,13 +52,15 @@ def schedule_of(out: Path, edition: str) -> list[dict]:
 
 @pytest.fixture(scope="module")
 def done(tmp_path_factory: pytest.TempPathFactory) -> tuple[Inputs, subprocess.CompletedProcess[str]]:
-    """A rehearsal of everybody, on the real command line, in a folder where an earlier run's files lie."""
+    """A rehearsal of everybody, through the command, in a folder where an earlier run's files lie."""
     given = write_inputs(tmp_path_factory.mktemp("rehearsal"))
     (given.out / "outbox").mkdir(parents=True)
     (given.out / "outbox" / "of-an-earlier-run.eml").write_text("old")
     (given.out / "letter.public.pdf").write_text("old")
     (given.out / "notes.txt").write_text("mine")
-    return given, portal(given.folder / "var", "rehearse", given.members, given.works, given.out)
+    return given, run_command(
+        given.folder / "var", "rehearse", given.members, given.works, given.out, FORCE_COLOR="1"
+    )
 
 
 @pytest.fixture(scope="module")
@@ -185,7 +187,7 @@ def test_the_public_letter_does_not_pass_with_the_proof_of_another_rehearsal(out
 
 def test_below_the_quorum_there_is_no_letter_and_the_sentence_says_what_is_missing(given):
     assert rehearse(given)  # an earlier run, whose letter must not be taken for this one's
-    run = portal(given.folder / "var", "rehearse", given.members, given.works, given.out, "--approve", 2)
+    run = run_command(given.folder / "var", "rehearse", given.members, given.works, given.out, "--approve", 2)
     assert run.returncode == 1
     assert "The quorum is not reached, so there is no letter. Missing:" in run.stderr
     assert re.search(r"Missing: .*\b1\b", run.stderr), run.stderr
@@ -348,7 +350,7 @@ def test_input_that_cannot_be_used_stops_it_before_anything_runs(given, what, sa
 
 def test_the_command_says_file_line_column_and_reason_and_ends_with_1(given):
     (given.works / "yoshida.csv").write_text("題名,英題,種別,発表年\nねこ町,Cat,テレビ,20x9\n,,映画,2010\n")
-    run = portal(given.folder / "var", "rehearse", given.members, given.works, given.out)
+    run = run_command(given.folder / "var", "rehearse", given.members, given.works, given.out)
     assert run.returncode == 1
     assert run.stdout == ""
     first, *rest = run.stderr.splitlines()
@@ -409,9 +411,7 @@ def test_the_installation_in_use_stays_in_use(given, sqlite_database):
 def catalogue(shared_data: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("catalogue")
     given = shared_data / "catalogue"
-    run = portal(
-        folder / "var", "rehearse", given / "members.csv", given / "works", folder / "out", seconds=240
-    )
+    run = run_command(folder / "var", "rehearse", given / "members.csv", given / "works", folder / "out")
     assert run.returncode == 0, run.stdout + run.stderr
     assert "36 of 36 members named, 2030 works" in run.stdout
     return folder / "out"

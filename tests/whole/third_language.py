@@ -15,7 +15,7 @@ from tests.signed_in import begin
 def main(folder: Path) -> None:
     from portal import db
     from portal.app import create_app
-    from portal.cli import _language
+    from portal.cli.base import get_terminal_language
     from portal.config import Settings
     from portal.identity import service as identity
     from portal.kernel.act import system_act
@@ -58,7 +58,7 @@ def main(folder: Path) -> None:
         {
             "folder": str(TRANSLATIONS),
             "languages": LANGUAGES,
-            "terminal": _language(),
+            "terminal": get_terminal_language(),
             "person": person.language,
             "switched": db.read(lambda s, _a: identity.people(s, [person.id])[person.id].language, act),
             "pages": pages,

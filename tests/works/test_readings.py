@@ -1,5 +1,6 @@
 """Readings are suggested where they are missing, and never put over one that was typed."""
 
+import sys
 from dataclasses import replace
 
 import pytest
@@ -158,3 +159,13 @@ def test_the_form_of_one_work_says_how_it_is_probably_read(app):
     assert "Probably シオサイロケット." in text_of(page(one.get(f"{home}/rows/1").text))
     for path in (f"{home}/rows/2", f"{home}/rows/new"):
         assert "Probably" not in text_of(page(one.get(path).text))
+
+
+def test_without_the_dictionary_the_page_says_how_to_install_it(app, monkeypatch):
+    stage = set_stage()
+    stage.fill(stage.one, ROCKET)
+    monkeypatch.setitem(sys.modules, "sudachidict_small", None)
+    html = seated(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works/readings").text
+    assert 'pip install "rensho[readings]"' in text_of(page(html))
+    assert 'name="work-1"' in html
+    assert "シオサイロケット" not in html

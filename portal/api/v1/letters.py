@@ -26,7 +26,7 @@ READ, WRITE = Scope.letters_read, Scope.letters_write
 class Briefing(Given):
     """The facts that a letter is composed from."""
 
-    brief: Annotated[str, Field(description="TOML, as `portal rehearse --brief` takes it.")]
+    brief: Annotated[str, Field(description="TOML, as `rensho rehearse --brief` takes it.")]
 
 
 class Draft(Shown):

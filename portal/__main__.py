@@ -1,0 +1,46 @@
+"""The ``rensho`` command, also run by ``python -m portal``."""
+
+from __future__ import annotations
+
+import os
+
+import click
+from flask import Flask
+from flask.cli import ScriptInfo
+
+from portal import __version__, cli, cli_api, cli_auditor, cli_backup, cli_keys, cli_oidc  # noqa: F401 - they register commands
+from portal.kernel.paths import get_default_data_dir
+
+
+def _load_app() -> Flask:
+    from portal.wsgi import app
+
+    return app
+
+
+@click.group(commands=dict(cli.group.commands), help=cli.group.help)
+@click.version_option(__version__, prog_name="rensho", message="%(prog)s %(version)s")
+@click.pass_context
+def main(context: click.Context) -> None:
+    """Run a command. The application is loaded only if the command needs it."""
+    context.obj = context.obj or ScriptInfo(create_app=_load_app, set_debug_flag=False)
+
+
+@main.command()
+@click.pass_context
+def demo(context: click.Context) -> None:
+    """Start a demo on http://localhost:8000.
+
+    The demo has a data folder of its own and ignores every setting except PORT, so it cannot touch a real
+    installation. If RENSHO_DATA is set, it uses that folder and all other settings.
+    """
+    if "RENSHO_DATA" not in os.environ:
+        for name in [name for name in os.environ if name.startswith("RENSHO_") or name == "DATABASE_URL"]:
+            del os.environ[name]
+        os.environ["RENSHO_DATA"] = str(get_default_data_dir() / "demo")
+    os.environ["RENSHO_DEMO"] = "yes"
+    context.invoke(cli.up)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,47 @@
+"""The ``rensho`` commands, also available as ``flask --app wsgi portal``.
+
+Command modules import feature code inside their functions, so that ``--help`` does not load the application.
+"""
+
+from flask import Flask
+
+from portal.cli.base import group, refuse_to_start
+from portal.cli.doctor import doctor
+from portal.cli.mail import bounces
+from portal.cli.people import (
+    person,
+    person_disable,
+    person_enable,
+    person_forget_factors,
+    sessions,
+    sessions_end,
+)
+from portal.cli.rehearsal import rehearse
+from portal.cli.server import up, worker
+from portal.cli.setup import init_
+from portal.cli.verify import verify, verify_receipt
+
+__all__ = [
+    "bounces",
+    "doctor",
+    "group",
+    "init",
+    "init_",
+    "person",
+    "person_disable",
+    "person_enable",
+    "person_forget_factors",
+    "refuse_to_start",
+    "rehearse",
+    "sessions",
+    "sessions_end",
+    "up",
+    "verify",
+    "verify_receipt",
+    "worker",
+]
+
+
+def init(app: Flask) -> None:
+    """Register the commands on *app*."""
+    app.cli.add_command(group)

@@ -1,0 +1,100 @@
+"""The command group, and the output and checks that commands share."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, NoReturn
+
+import click
+from flask import current_app, has_app_context
+from flask.cli import AppGroup, ScriptInfo
+
+from portal.config import Settings
+from portal.kernel.errors import Invalid, Refused
+from portal.kernel.sentence import SOURCE, Sentence, fitting, say
+
+if TYPE_CHECKING:
+    from portal.letters.house import House
+
+group = AppGroup("portal", help="Run the Rensho portal, rehearse a campaign, or verify a letter.")
+
+
+def load_installation() -> House:
+    """Return the installation's keys and stores, loading the application if the command has not yet."""
+    if not has_app_context():
+        context = click.get_current_context()
+        context.with_resource(context.ensure_object(ScriptInfo).load_app().app_context())
+    installation: House = current_app.extensions["rensho-house"]
+    return installation
+
+
+def get_settings() -> Settings:
+    """Return the loaded application's settings."""
+    settings: Settings = current_app.extensions["rensho-settings"]
+    return settings
+
+
+def get_terminal_language() -> str:
+    """Return the terminal's language if there is a catalogue for it, otherwise English."""
+    locale = os.environ.get("LC_ALL") or os.environ.get("LC_MESSAGES") or os.environ.get("LANG") or ""
+    return fitting(locale.partition(".")[0].partition("@")[0]) or SOURCE
+
+
+def print_message(message: Sentence) -> None:
+    """Print *message* to standard output in the terminal's language."""
+    click.echo(message.render(get_terminal_language()))
+
+
+def print_error(message: Sentence) -> None:
+    """Print *message* to standard error in the terminal's language."""
+    click.echo(message.render(get_terminal_language()), err=True)
+
+
+def print_storage_locations() -> None:
+    """Print the data folder and database in use, so that running against the wrong ones is noticed."""
+    from portal import db
+
+    print_message(say("Data folder: %(path)s", path=get_settings().data_dir))
+    print_message(say("Database: %(location)s", location=db.current().location))
+
+
+def refuse_to_start(sentence: Sentence) -> NoReturn:
+    """Print *sentence* and exit with status 3. On any other status gunicorn restarts the worker."""
+    print_error(sentence)
+    sys.exit(3)
+
+
+def exit_with_error(error: Refused) -> NoReturn:
+    """Print *error* with each of its problems and exit with status 1."""
+    print_error(error.sentence)
+    if isinstance(error, Invalid):
+        for problem in error.problems:
+            click.echo(f"  {problem.where}: {problem.sentence.render(get_terminal_language())}", err=True)
+    sys.exit(1)
+
+
+def require_database() -> None:
+    """Exit with status 2 unless the database is at the newest migration."""
+    from portal import db
+
+    if not db.is_at_head(db.current()):
+        print_error(
+            say(
+                "The database is not set up, or needs upgrading. Run `rensho init` first. "
+                "To verify a letter without a database, use --offline."
+            )
+        )
+        sys.exit(2)
+
+
+def require_readable(*paths: Path | None) -> None:
+    """Exit with status 2 unless each given path is a readable file."""
+    for path in filter(None, paths):
+        if not path.is_file():
+            print_error(say("There is no file %(path)s.", path=path))
+            sys.exit(2)
+        if not os.access(path, os.R_OK):
+            print_error(say("You may not read the file %(path)s.", path=path))
+            sys.exit(2)

@@ -1,0 +1,66 @@
+"""``rensho doctor``: check the health of an installation."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+from collections.abc import Iterator
+from datetime import UTC, datetime
+
+import click
+
+from portal.cli.base import (
+    get_terminal_language,
+    group,
+    load_installation,
+    print_message,
+    print_storage_locations,
+    require_database,
+)
+from portal.kernel.act import Act, system_act
+from portal.kernel.extras import READINGS
+from portal.kernel.sentence import Sentence, say
+
+
+@group.command("doctor")
+def doctor() -> None:
+    """Check the database, log, files, keys and clock.
+
+    Runs the checks of /readyz, then reads the whole log and every file. The exit status is 0 only if all
+    checks pass.
+    """
+    print_storage_locations()
+    require_database()
+    language, act = get_terminal_language(), system_act(datetime.now(UTC))
+    # Two checks detect a log that is behind its last checkpoint; report it once.
+    results: dict[str, bool] = {}
+    for is_ok, message in _run_checks(act):
+        line = f"{'ok ' if is_ok else 'BAD'} {message.render(language)}"
+        if line not in results:
+            click.echo(line)
+        results[line] = is_ok
+    for warning in _find_warnings():
+        print_message(say("Warning: %(message)s", message=warning))
+    missing = [name for name in ("pdftotext", "pdfsig", "qpdf") if shutil.which(name) is None]
+    if missing:
+        print_message(say("    (useful and not here: %(programs)s)", programs=", ".join(missing)))
+    sys.exit(0 if all(results.values()) else 1)
+
+
+def _run_checks(act: Act) -> Iterator[tuple[bool, Sentence]]:
+    """Yield ``(is_ok, message)`` as each check finishes; reading all files may take hours."""
+    from portal import db
+    from portal.backup import named
+    from portal.letters import checking
+    from portal.operations import checks
+
+    installation = load_installation()
+    yield from ((finding.good, finding.sentence) for finding in checks.findings(installation, act.at))
+    yield from db.read(checking.health, act, house=installation)
+    yield from named.check(db.read(lambda session, _act: named.registered(session), act), installation.files)
+
+
+def _find_warnings() -> Iterator[Sentence]:
+    """Yield what the operator should know, but that does not change the exit status."""
+    if not READINGS.is_installed():
+        yield READINGS.install_hint

@@ -1,0 +1,86 @@
+"""``rensho person`` and ``rensho sessions``: manage user accounts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import UTC, datetime
+from typing import Any
+
+import click
+
+from portal.cli.base import exit_with_error, group, print_message, require_database
+from portal.kernel.act import system_act
+from portal.kernel.errors import NotFound, Refused
+from portal.kernel.sentence import say, say_n
+
+
+@group.group("sessions")
+def sessions() -> None:
+    """Manage sign-in sessions."""
+
+
+@sessions.command("end")
+@click.argument("email")
+def sessions_end(email: str) -> None:
+    """Sign the user EMAIL out everywhere."""
+    from portal.members import service as members
+
+    count = _run_for_person(email, members.end_sessions)
+    print_message(say_n("%(n)s browser is signed out.", "%(n)s browsers are signed out.", count))
+
+
+@group.group("person")
+def person() -> None:
+    """Manage user accounts."""
+
+
+@person.command("disable")
+@click.argument("email")
+def person_disable(email: str) -> None:
+    """Disable the account EMAIL.
+
+    Its sessions end at once, its roles are suspended, and it cannot sign in.
+    """
+    from portal.members import service as members
+
+    _run_for_person(email, members.disable_person)
+    print_message(say("The account of %(email)s is disabled.", email=email))
+
+
+@person.command("enable")
+@click.argument("email")
+def person_enable(email: str) -> None:
+    """Enable the account EMAIL again."""
+    from portal.members import service as members
+
+    _run_for_person(email, members.enable_person)
+    print_message(say("The account of %(email)s is enabled again.", email=email))
+
+
+@person.command("forget-factors")
+@click.argument("email")
+def person_forget_factors(email: str) -> None:
+    """Reset the second factors of EMAIL.
+
+    The user sets up new ones at the next sign-in.
+    """
+    from portal.members import service as members
+
+    _run_for_person(email, members.forget_factors)
+    print_message(say("The second factors of %(email)s are taken away.", email=email))
+
+
+def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
+    """Run *use_case* as the system on the user with this email address; exit if it is rejected."""
+    from portal import db
+    from portal.identity import service as identity
+
+    require_database()
+    act = system_act(datetime.now(UTC))
+    try:
+        user = db.read(lambda session, _act: identity.find_person(session, email), act)
+        if user is None:
+            raise NotFound(say("Nobody has an account with the address %(email)s.", email=email))
+        return db.run(use_case, act, person_id=user.id)
+    except Refused as error:
+        exit_with_error(error)

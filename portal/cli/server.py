@@ -1,0 +1,240 @@
+"""``rensho up`` and ``rensho worker``: run the web server and the background workers."""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import signal
+import socket
+import sys
+import threading
+import time
+from contextlib import suppress
+from contextvars import Context
+from datetime import UTC, datetime
+from multiprocessing.process import BaseProcess
+from urllib.parse import urlsplit
+
+import click
+from flask import current_app
+
+from portal.cli.base import (
+    exit_with_error,
+    get_settings,
+    get_terminal_language,
+    group,
+    load_installation,
+    print_error,
+    print_message,
+    print_storage_locations,
+    require_database,
+)
+from portal.config import ROOT, Settings
+from portal.kernel.act import system_act
+from portal.kernel.errors import Refused
+from portal.kernel.sentence import say
+
+
+@group.command("worker")
+@click.option("--once", is_flag=True, help="run the jobs that are due, then exit")
+@click.option("--again", is_flag=True, help="first retry the jobs that failed permanently")
+@click.option("--drop", is_flag=True, help="first discard the jobs that failed permanently")
+def worker(once: bool, again: bool, drop: bool) -> None:
+    """Run background jobs until stopped.
+
+    The worker sends mail, seals letters, closes votes and signs log checkpoints.
+    """
+    from portal import db
+    from portal.jobs import queue
+    from portal.notifications import given_up
+
+    require_database()
+    if again:
+        db.run(queue.try_again, system_act(datetime.now(UTC)))
+    if drop:
+        db.run(given_up.drop, system_act(datetime.now(UTC)))
+    if once:
+        current_app.extensions["rensho-worker"]().drain()
+        return
+    _warn_of_the_seal()
+    stop = threading.Event()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: stop.set())
+    first, *others = _workers(stop)
+    for thread in others:
+        thread.start()
+    first.run()  # in the main thread, which gets the signals
+    for thread in others:
+        thread.join()
+
+
+@group.command("up")
+@click.option("--workers", default=2, show_default=True, help="web worker processes")
+def up(workers: int) -> None:
+    """Run the web server and the worker together.
+
+    With RENSHO_DEMO=yes, an empty installation is filled with demo data first. Stop with Ctrl-C.
+    """
+    from portal import db
+
+    settings = get_settings()
+    port = urlsplit(settings.base_url).port or int(os.environ.get("PORT", "8000"))
+    _require_free(port)
+    print_storage_locations()
+    _warn_of_the_seal()
+    if not db.is_at_head(db.current()):
+        db.migrate(db.current())
+    lines: list[str] = []
+    if settings.demo:
+        from portal.rehearsal import demo
+
+        try:
+            lines = demo.ensure(datetime.now(UTC), load_installation())
+        except Refused as error:
+            exit_with_error(error)
+    stop = threading.Event()
+    threads = _workers(stop)
+    _stop_like_ctrl_c()
+    web = _start_web(settings, port, workers)
+    try:
+        _wait_for(port, web)
+        for thread in threads:
+            thread.start()  # not before: without the web, nothing is sent, sealed or signed either
+        at = say("Rensho is at %(address)s (stop with Ctrl-C)", address=settings.base_url)
+        click.echo("\n  ".join(("", at.render(get_terminal_language()), "", *lines)))
+        web.join()
+        sys.exit(web.exitcode)
+    except KeyboardInterrupt:
+        with suppress(OSError):  # the terminal may be gone
+            click.echo()
+            print_message(say("Stopping …"))
+    finally:
+        stop.set()
+        _end(web)
+        for thread in threads:
+            if thread.ident is not None:
+                thread.join(15)
+
+
+def _warn_of_the_seal() -> None:
+    """Say at the start that no letter can be sealed, or soon none: everything else goes on."""
+    from portal.letters import checking
+
+    for good, sentence in checking.seal_health(load_installation(), datetime.now(UTC)):
+        if not good:
+            print_error(sentence)
+
+
+def _workers(stop: threading.Event) -> list[threading.Thread]:
+    """Threads, not begun yet, that do the work of this installation until *stop* is set."""
+    return [
+        threading.Thread(target=worker.run_forever, args=(stop,), name=f"worker {number}", daemon=True)
+        for number, worker in enumerate(current_app.extensions["rensho-workers"](), start=1)
+    ]
+
+
+def _stop_like_ctrl_c() -> None:
+    """A service manager's SIGTERM and a terminal that is closed stop like Ctrl-C; ``nohup`` is heeded."""
+    numbers = [signal.SIGINT, signal.SIGTERM]
+    if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
+        numbers.append(signal.SIGHUP)
+
+    def interrupt(_number: int, _frame: object) -> None:
+        for number in numbers:  # a second one, in the middle of stopping, would leave the web server behind
+            signal.signal(number, signal.SIG_IGN)
+        raise KeyboardInterrupt
+
+    for number in numbers:
+        signal.signal(number, interrupt)
+
+
+def _end(web: BaseProcess) -> None:
+    """Let requests finish, but not for ever."""
+    web.terminate()
+    until = time.monotonic() + 15
+    while web.is_alive() and time.monotonic() < until:  # join's own time-out does not survive an exec
+        time.sleep(0.02)
+    if web.is_alive() and web.pid is not None:
+        os.killpg(web.pid, signal.SIGKILL)  # it is the leader of a session of its own
+
+
+def _require_free(port: int) -> None:
+    """Leave with a sentence if somebody listens at *port* already: its answers would pass for ours."""
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError as error:
+            print_error(
+                say(
+                    "Port %(port)s of this machine cannot be used (%(reason)s); perhaps the portal runs "
+                    "already. Stop it, or choose another port by setting PORT=%(next)s",
+                    port=port,
+                    next=port + 1,
+                    reason=error.strerror,
+                )
+            )
+            sys.exit(1)
+
+
+def _start_web(settings: Settings, port: int, workers: int) -> BaseProcess:
+    """Gunicorn on both loopback addresses: browsers take either for ``localhost``."""
+    from portal import db
+
+    words = [
+        *("--chdir", str(ROOT), "--log-level", "warning"),
+        *("--workers", str(workers), "--worker-class", "gthread", "--threads", "4", "--no-control-socket"),
+        # Browsers do not repeat a form that meets a connection closed just then; the default is 2 s.
+        *("--keep-alive", "75"),
+        *("--graceful-timeout", "5"),  # a connection that is kept would hold up the stop otherwise
+        *("--bind", f"127.0.0.1:{port}"),
+        *(("--bind", f"[::1]:{port}") if _has_ipv6(port) else ()),
+        "portal.wsgi:app",
+    ]
+    db.current().dispose()  # no connection may be in two processes
+    web = multiprocessing.get_context("fork").Process(target=Context().run, args=(_serve, settings, words))
+    web.start()
+    return web
+
+
+def _serve(settings: Settings, words: list[str]) -> None:
+    """Become gunicorn, with the portal that is loaded already: loading it is most of a start.
+
+    Not so where something is open that does not survive a fork: a token (PKCS#11), the line to a bucket,
+    system libraries of macOS.
+    """
+    from gunicorn.app.wsgiapp import run
+
+    os.setsid()  # so that Ctrl-C reaches it only through us, after the worker has stopped
+    os.environ["RENSHO_DATA"] = str(settings.data_dir)
+    if sys.platform != "linux" or settings.seal_module or settings.files_at:
+        os.execv(sys.executable, [sys.executable, "-m", "gunicorn", *words])  # noqa: S606 - our own command
+    sys.argv = ["gunicorn", *words]
+    run()
+
+
+def _has_ipv6(port: int) -> bool:
+    """Whether the port can be had on the loopback address of IPv6 too; some machines have none."""
+    try:
+        with socket.socket(socket.AF_INET6) as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            probe.bind(("::1", port))
+    except OSError:
+        return False
+    return True
+
+
+def _wait_for(port: int, web: BaseProcess) -> None:
+    """Until the portal answers on this machine, whatever address people use to reach it."""
+    from urllib.error import URLError
+    from urllib.request import urlopen
+
+    for _ in range(600):
+        if not web.is_alive():
+            print_error(say("The web server did not start; what it wrote above says why."))
+            sys.exit(1)
+        try:
+            with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=2):
+                return
+        except (URLError, OSError):
+            time.sleep(0.05)

@@ -1,0 +1,38 @@
+"""``rensho init``: create or upgrade an installation."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+import click
+
+from portal.cli.base import exit_with_error, get_settings, group, print_message, print_storage_locations
+from portal.kernel.act import system_act
+from portal.kernel.errors import Refused
+from portal.kernel.sentence import say
+
+
+@group.command("init")
+@click.option("--admin", metavar="EMAIL", help="invite this person as the first administrator")
+@click.option("--name", default="", help="the administrator's name")
+def init_(admin: str | None, name: str) -> None:
+    """Create or upgrade the database and keys.
+
+    With --admin, also invite the first administrator.
+    """
+    from portal import db
+    from portal.members import service as members
+
+    print_storage_locations()
+    db.migrate(db.current())
+    print_message(say("The database is at the newest migration."))
+    if not admin:
+        return
+    try:
+        token = db.run(
+            members.create_first_administrator, system_act(datetime.now(UTC)), email=admin, name=name
+        )
+    except Refused as error:
+        exit_with_error(error)
+    url = f"{get_settings().base_url}/invitation/{token}"
+    print_message(say("%(email)s sets a password at %(address)s", email=admin, address=url))

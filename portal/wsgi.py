@@ -1,0 +1,17 @@
+"""The WSGI entry point: ``gunicorn portal.wsgi:app``. Importing it opens the configured installation."""
+
+import gc
+
+from portal.kernel.collecting import no_search_for_cycles
+
+with no_search_for_cycles():  # Garbage collection slows start-up and finds nothing to free.
+    from portal import db
+    from portal.app import create_app
+    from portal.config import from_environment
+    from portal.operations import lines
+
+    settings = from_environment()
+    lines.begin(settings)
+    app = create_app(settings)
+    db.current().dispose()  # A server may fork after this (gunicorn --preload).
+    gc.freeze()  # Keep the loaded application out of later collections.

@@ -1,0 +1,46 @@
+"""Run ``rensho`` commands in the test's process, which saves the seconds that starting Python takes."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from subprocess import CompletedProcess
+
+from click.testing import CliRunner
+from flask.cli import ScriptInfo
+
+from portal import db
+from portal.__main__ import main
+from portal.app import create_app
+from portal.notifications import mailer
+
+
+def build_environment(**settings: str) -> dict[str, str]:
+    """Return this process's environment with English output, and *settings* as the only Rensho settings."""
+    ignored = ("RENSHO_", "DATABASE_URL", "PORT", "LC_")
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(ignored)}
+    return {**inherited, "LANG": "C.UTF-8", **settings}
+
+
+def run_command(data: Path, *arguments: object, **env: str) -> CompletedProcess[str]:
+    """Run ``rensho ARGUMENTS`` on the data folder *data*. An unexpected exception fails the test."""
+    words = [str(argument) for argument in arguments]
+    environment = dict.fromkeys(os.environ) | build_environment(RENSHO_DATA=str(data), **env)
+    with _restoring_globals():
+        result = CliRunner().invoke(
+            main, words, env=environment, obj=ScriptInfo(create_app=create_app), catch_exceptions=False
+        )
+    return CompletedProcess(words, result.exit_code, result.stdout, result.stderr)
+
+
+@contextmanager
+def _restoring_globals() -> Iterator[None]:
+    """Close the database that a command opens, and restore the test's own database and mailer."""
+    database, test_mailer = db.engines._current, mailer._mailer
+    try:
+        yield
+    finally:
+        if db.engines._current not in {None, database}:
+            db.current().dispose()
+        db.use(database)
+        mailer.configure(test_mailer)
