@@ -23,7 +23,7 @@ from babel.messages.pofile import read_po, write_po
 
 ROOT = Path(__file__).resolve().parent.parent
 FOLDER = ROOT / "portal" / "translations"
-KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "say": (1,), "say_n": (1, 2)}
+KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "say": (1,), "say_n": (1, 2), "ReceiptPhrase": (1,)}
 _PLACES = re.compile(r"%(?:\((\w+)\))?[sd]")
 
 

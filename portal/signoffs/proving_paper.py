@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
 from portal.kernel.errors import Refused
 from portal.kernel.sentence import LANGUAGES, say
+from portal.signoffs import receipt_v1
 from portal.signoffs.proving import Proved, Step, check
-from portal.signoffs.receipt_paper import receipt_pdf
+from portal.signoffs.receipt_paper import LAYOUTS
 
 
 def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
     """Every step on a PDF (*data*) and the file embedded in it (*document*).
 
     The pages are printed again from the file and compared byte by byte, so that nothing can be changed or
-    added. Another version of this program may print them otherwise; the embedded file holds all the same.
+    added. Every released layout is tried in each of its languages.
     """
     proved = check(document, vkey)
-    same = proved.holds and any(_printed(document, language) == data for language in LANGUAGES)
+    same = proved.holds and data in _render_candidates(document)
     seen = (
         say("They are just what the portal prints for this answer.")
         if same
@@ -31,8 +32,20 @@ def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
     return replace(proved, steps=(*proved.steps, Step("pages", say("The pages"), holds=same, seen=seen)))
 
 
-def _printed(document: Mapping[str, Any], language: str) -> bytes | None:
+def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:
+    """Yield each PDF that a release may have printed for *document*, newest layout first."""
+    for number in sorted(LAYOUTS, reverse=True):
+        for language in LAYOUTS[number].languages:
+            yield _try_render(LAYOUTS[number].render, document, language)
+    for language in LANGUAGES:
+        if language not in receipt_v1.LANGUAGES:
+            yield _try_render(receipt_v1.render_legacy_pdf, document, language)
+
+
+def _try_render(
+    render: Callable[[Mapping[str, Any], str], bytes], document: Mapping[str, Any], language: str
+) -> bytes | None:
     try:
-        return receipt_pdf(document, language)
-    except (Refused, KeyError, TypeError, AttributeError, ValueError):  # an old receipt that lacks something
+        return render(document, language)
+    except (Refused, KeyError, TypeError, AttributeError, ValueError):  # data that this layout cannot print
         return None

@@ -1,4 +1,7 @@
-"""What a receipt says in words: the answer, and what it is about. Pure."""
+"""Describe a receipt for web pages, terminal output and new records, using the live catalogue.
+
+The receipt PDF must not use this module: its wording is frozen (see `portal.signoffs.receipt_paper`).
+"""
 
 from __future__ import annotations
 
