@@ -11,8 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from portal.kernel.categories import category_words
-from portal.kernel.dates import locale_of
+from portal.letters.certificate_names import get_category_name, get_territory_name
 from portal.letters.layout_frame import WIDTH, Printed, heading, small
 from portal.letters.layout_members import both_texts
 from portal.letters.layout_words import both, kind, short_day, western, word
@@ -104,8 +103,7 @@ def _quorum(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
 
 def _category(letter: Printed, typed: str) -> str:
     """A category in the letter's languages, where it is a well-known one."""
-    known = category_words(typed)
-    return " / ".join(dict.fromkeys(known.render(language) for language in letter.languages))
+    return " / ".join(dict.fromkeys(get_category_name(typed, language) for language in letter.languages))
 
 
 _PARTS = ("approved", "other", "unanswered")
@@ -116,7 +114,7 @@ def _categories(letter: Printed, found: Mapping[str, Any], name: str) -> Picture
     names = [both(f"part_{part}", letter.languages) for part in _PARTS]
     said = [word(f"part_{part}", letter.main) for part in _PARTS]
     words = "; ".join(
-        f"{category_words(row['category']).render(letter.main)}: "
+        f"{get_category_name(row['category'], letter.main)}: "
         + ", ".join(f"{label} {row[part]}" for label, part in zip(said, _PARTS, strict=True))
         for row in rows
     )
@@ -179,12 +177,11 @@ def _works(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
 
 def _territories(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
     works, members = found["territories"]["works"], found["territories"]["members"]
-    called = locale_of(letter.main).territories
     words = "; ".join(
         word(
             "territory",
             letter.main,
-            name=called.get(code, code),
+            name=get_territory_name(code, letter.main),
             works=works.get(code, 0),
             members=members.get(code, 0),
         )
