@@ -1,0 +1,94 @@
+"""HTTP helpers shared by the upgrade tests and ``make_baseline.py``. Imports nothing from the project."""
+
+import hashlib
+import html
+import re
+from html.parser import HTMLParser
+from typing import Any
+
+from flask import Flask
+from werkzeug.test import TestResponse
+
+
+class ApiClient:
+    """Call the REST API with a bearer token."""
+
+    def __init__(self, app: Flask, token: str) -> None:
+        self.client = app.test_client()
+        self.headers = {"Authorization": f"Bearer {token}"}
+
+    def send_request(self, method: str, path: str, **options: Any) -> TestResponse:
+        response = self.client.open(
+            f"/api/v1{path}", method=method, headers=self.headers, buffered=True, **options
+        )
+        assert response.status_code < 300, f"{path}: {response.status} {response.text[:300]}"
+        return response
+
+    def read_resource(self, path: str) -> Any:
+        """Return an object, all pages of a list, or the SHA-256 of a file."""
+        response = self.send_request("GET", path)
+        if re.search(r"/file$|/editions/", path):
+            return hashlib.sha256(response.data).hexdigest()
+        page = response.get_json()
+        if "next_cursor" not in page:
+            return page
+        items = page["items"]
+        while page["next_cursor"]:
+            page = self.send_request("GET", path, query_string={"cursor": page["next_cursor"]}).get_json()
+            items += page["items"]
+        return items
+
+
+class FormParser(HTMLParser):
+    """Collect each POST form's action, input names and default values."""
+
+    def __init__(self, page: str) -> None:
+        super().__init__()
+        self.forms: list[dict[str, Any]] = []
+        self.current: dict[str, Any] | None = None
+        self.feed(page)
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        element = dict(attrs)
+        if tag == "form" and (element.get("method") or "").lower() == "post":
+            self.current = {"action": element.get("action"), "names": set(), "defaults": {}}
+            self.forms.append(self.current)
+        elif tag == "input" and self.current and (name := element.get("name")):
+            self.current["names"].add(name)
+            if element.get("type") not in {"checkbox", "radio", "file", "submit"} or "checked" in element:
+                self.current["defaults"].setdefault(name, []).append(element.get("value") or "")
+
+    def handle_endtag(self, tag: str) -> None:
+        if tag == "form":
+            self.current = None
+
+
+class Browser:
+    """Open pages and submit their forms, keeping cookies and following redirects."""
+
+    response: TestResponse
+
+    def __init__(self, app: Flask) -> None:
+        self.client = app.test_client()
+
+    @property
+    def text(self) -> str:
+        """The text of the current page, without markup."""
+        return html.unescape(" ".join(re.sub(r"<[^>]*>", " ", self.response.text).split()))
+
+    def open_page(self, path: str, **options: Any) -> "Browser":
+        self.response = self.client.open(
+            path, headers={"Accept-Language": "en"}, follow_redirects=True, buffered=True, **options
+        )
+        assert self.response.status_code < 300, f"{path}: {self.response.status} {self.text[:1500]}"
+        return self
+
+    def submit_form(self, **fields: Any) -> "Browser":
+        """Submit the first form on the current page that has all of *fields*."""
+        forms = [form for form in FormParser(self.response.text).forms if set(fields) <= form["names"]]
+        assert forms, f"no form with {list(fields)}: {self.text[:1500]}"
+        action = forms[0]["action"] or self.response.request.full_path
+        return self.open_page(action, method="POST", data=forms[0]["defaults"] | fields)
+
+    def download_file(self, path: str) -> bytes:
+        return self.open_page(path).response.data

@@ -1,0 +1,78 @@
+"""Fixtures that open each baseline with the current code."""
+
+import json
+import shutil
+import tarfile
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+import time_machine
+from flask import Flask
+
+from portal import db
+from portal.app import create_app
+from portal.config import from_environment
+
+BASELINES = sorted(path.parent for path in Path(__file__).parent.glob("baselines/*/manifest.json"))
+
+
+@dataclass(frozen=True)
+class Baseline:
+    """A release's committed folder, its unpacked snapshot (read-only) and its manifest."""
+
+    folder: Path
+    snapshot: Path
+    manifest: dict[str, Any]
+
+
+def run_command(app: Flask, *arguments: object) -> str:
+    """Run a ``portal`` command, require that it succeeds and return its output."""
+    result = app.test_cli_runner().invoke(args=["portal", *map(str, arguments)], catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    return result.output
+
+
+@pytest.fixture(scope="session", params=[path.name for path in BASELINES])
+def baseline(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Baseline:
+    folder, snapshot = (
+        Path(__file__).parent / "baselines" / request.param,
+        tmp_path_factory.mktemp("baseline"),
+    )
+    with tarfile.open(folder / "snapshot.tar.xz") as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Added in Python 3.11.4.
+        archive.extractall(snapshot)
+    return Baseline(folder, snapshot, json.loads((folder / "manifest.json").read_text("utf-8")))
+
+
+@pytest.fixture
+def open_app(baseline: Baseline, tmp_path: Path) -> Iterator[Callable[..., Flask]]:
+    """Return a function that starts the application on the test's data folder, with extra settings.
+
+    The clock is set to an hour after the baseline was written, so its tokens, vote and seal never expire.
+    """
+    databases = []
+
+    def start_app(**environment: str) -> Flask:
+        app = create_app(from_environment({"RENSHO_DATA": str(tmp_path / "data"), **environment}))
+        app.testing = True
+        databases.append(db.current())
+        return app
+
+    with time_machine.travel(datetime.fromisoformat(baseline.manifest["created_at"]) + timedelta(hours=1)):
+        yield start_app
+    db.use(None)
+    for database in databases:
+        database.dispose()
+
+
+@pytest.fixture
+def upgraded_app(baseline: Baseline, open_app: Callable[..., Flask], tmp_path: Path) -> Flask:
+    """The application on a private copy of the baseline's data folder, after ``portal init``."""
+    shutil.copytree(baseline.snapshot / "data", tmp_path / "data")
+    app = open_app()
+    run_command(app, "init")
+    return app

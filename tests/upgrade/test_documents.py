@@ -1,0 +1,130 @@
+"""Documents printed by an earlier release still verify, whatever happens to translations and CLDR data."""
+
+import gettext
+import json
+import lzma
+from datetime import UTC, datetime
+
+import pytest
+from babel import Locale
+
+from portal import db
+from portal.kernel.act import system_act
+from portal.letters import pictured
+from portal.letters.certificate import certificate_pdf
+from portal.letters.layout import letter_pdf
+from portal.letters.service import full_record_of
+from portal.letters.verification_pdf import SealedPdf
+from portal.signoffs import receipt_paper
+from portal.signoffs.proving_paper import check_paper
+from portal.signoffs.receipt_paper import EMBEDDED, ReceiptLayout, receipt_pdf
+from tests.upgrade.conftest import BASELINES, run_command
+
+ANSWER_KINDS = ("approve", "reservation", "abstain", "decline", "withdraw", "recorded")
+
+
+class PrefixCatalogue(gettext.NullTranslations):
+    """Translate every message by prefixing it with the language tag."""
+
+    def __init__(self, language):
+        super().__init__()
+        self.language = language
+
+    def gettext(self, message):
+        return f"{self.language}·{message}"
+
+    def ngettext(self, msgid1, msgid2, n):
+        return self.gettext(super().ngettext(msgid1, msgid2, n))
+
+
+@pytest.fixture
+def garbled_wording(monkeypatch):
+    """Change every message in every language, English included, and make all CLDR data unusable."""
+    monkeypatch.setattr("portal.kernel.sentence.catalogue", PrefixCatalogue)
+    monkeypatch.setattr(Locale, "_data", property(lambda _locale: pytest.fail("CLDR data was read")))
+
+
+def read_receipt(baseline, name):
+    """Return a stored receipt PDF, its embedded proof and the log's key."""
+    pdf = (baseline.snapshot / "receipts" / name).read_bytes()
+    proof = json.loads(SealedPdf(pdf).embedded_files()[EMBEDDED])
+    return pdf, proof, (baseline.snapshot / "downloads" / "log.vkey").read_text("utf-8")
+
+
+def test_first_baseline_is_present():
+    assert "cbf6230" in [path.name for path in BASELINES]
+
+
+def test_baseline_is_small_and_has_no_local_paths(baseline):
+    files = list(baseline.folder.iterdir())
+    assert sum(path.stat().st_size for path in files) < 2_000_000
+    snapshot = lzma.decompress((baseline.folder / "snapshot.tar.xz").read_bytes())
+    for prefix in (b"/root/", b"/home/", b"/tmp/", b"/Users/"):
+        assert prefix not in snapshot
+
+
+@pytest.mark.usefixtures("garbled_wording")
+@pytest.mark.parametrize("language", ["en", "ja"])
+@pytest.mark.parametrize("kind", ANSWER_KINDS)
+def test_receipt_verifies_with_garbled_wording(baseline, kind, language):
+    assert check_paper(*read_receipt(baseline, f"{kind}.{language}.pdf")).holds
+
+
+def test_receipt_verifies_without_its_ui_language(baseline, monkeypatch):
+    monkeypatch.setattr("portal.signoffs.proving_paper.LANGUAGES", ("en",))
+    assert check_paper(*read_receipt(baseline, "abstain.ja.pdf")).holds
+
+
+@pytest.mark.parametrize("baseline", ["cbf6230"], indirect=True)
+def test_unversioned_receipt_in_a_third_language_needs_the_operators_catalogue(baseline, monkeypatch):
+    receipt = read_receipt(baseline, "third-language.pdf")
+    assert not check_paper(*receipt).holds
+    monkeypatch.setattr("portal.kernel.sentence.catalogue", PrefixCatalogue)
+    monkeypatch.setattr("portal.signoffs.proving_paper.LANGUAGES", ("en", "de", "ja"))
+    assert check_paper(*receipt).holds
+
+
+@pytest.mark.usefixtures("garbled_wording")
+@pytest.mark.parametrize(("requested", "printed"), [("de", "en"), ("ja-JP", "ja")])
+def test_new_receipts_use_only_languages_with_frozen_wording(baseline, requested, printed):
+    _, proof, _ = read_receipt(baseline, "abstain.en.pdf")
+    assert receipt_pdf(proof, requested) == receipt_pdf(proof, printed)
+
+
+def test_a_new_layout_prints_new_receipts_and_old_ones_still_verify(baseline, monkeypatch):
+    old_pdf, proof, vkey = read_receipt(baseline, "abstain.en.pdf")
+    layout = ReceiptLayout(lambda _proof, language: f"new layout in {language}".encode(), ("en", "de"))
+    monkeypatch.setitem(receipt_paper.LAYOUTS, max(receipt_paper.LAYOUTS) + 1, layout)
+    assert receipt_pdf(proof, "de") == b"new layout in de"
+    assert check_paper(b"new layout in de", proof, vkey).holds
+    assert check_paper(old_pdf, proof, vkey).holds
+
+
+@pytest.mark.usefixtures("garbled_wording")
+@pytest.mark.parametrize("edition", ["public", "addressee"])
+def test_letter_renders_unchanged_with_garbled_wording(baseline, edition):
+    pdf = SealedPdf((baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes())
+    files = pdf.embedded_files()
+    record = json.loads(files[f"record.{edition}.json"])
+    pictures = pdf.pictures(frozenset(picture["drawn"] for picture in pictured.named(record)))
+    assert pdf.differs_from(letter_pdf(record, files[f"schedule.{edition}.csv"], pictures)) is None
+
+
+def test_certificate_renders_unchanged_with_garbled_wording(upgraded_app, baseline, request):
+    record = db.read(full_record_of, system_act(datetime.now(UTC)), baseline.manifest["issue"])
+    pictures = pictured.fetched(record, upgraded_app.extensions["rensho-house"].files.get)
+    request.getfixturevalue("garbled_wording")
+    assert (
+        certificate_pdf(record, pictures)
+        == (baseline.snapshot / "downloads" / "certificate.pdf").read_bytes()
+    )
+
+
+def test_commands_verify_offline_in_an_empty_installation(open_app, baseline):
+    app, downloads = open_app(), baseline.snapshot / "downloads"
+    key = ("--key", downloads / "log.vkey")
+    evidence = ("--cert", downloads / "seal.pem", "--proof", downloads / "letter.tlog-proof")
+    output = run_command(app, "verify", "--offline", *key, *evidence, downloads / "letter.addressee.pdf")
+    assert baseline.manifest["reference"] in output
+    output = run_command(app, "verify-receipt", *key, baseline.snapshot / "receipts" / "approve.ja.pdf")
+    assert "Aoba Animation Inc." in output

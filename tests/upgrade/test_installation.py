@@ -1,0 +1,140 @@
+"""A data folder or backup written by an earlier release works with the current code."""
+
+import hashlib
+import io
+import json
+import zipfile
+from email import message_from_bytes
+
+import pyotp
+import pytest
+
+from portal.kernel.act import new_id
+from tests.upgrade.client import ApiClient, Browser
+from tests.upgrade.conftest import run_command
+
+APPEND_ONLY = {"/log/entries": "position", "/messages": "id"}
+"""Lists that signing in or a migration may add to, with the field that identifies an item."""
+COMPUTED_FIELDS = {"quorum": {"missing"}}
+"""Fields that hold the application's current wording, by the last segment of the path."""
+
+
+def sign_in(app, baseline, who, *, with_recovery_code=False):
+    person = baseline.manifest["people"][who]
+    browser = Browser(app).open_page("/sign-in")
+    browser.submit_form(email=person["email"], password=baseline.manifest["password"])
+    if with_recovery_code:
+        browser.submit_form(recovery=person["recovery"])
+    else:
+        browser.submit_form(code=pyotp.TOTP(person["totp"]).now())
+    assert person["name"] in browser.open_page("/account").text
+    return browser
+
+
+def assert_unchanged(old, new, location, ignored=frozenset()):
+    """Compare two JSON values; objects may gain fields."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        for key in old.keys() - ignored:
+            assert key in new, f"{location}.{key} is missing"
+            assert_unchanged(old[key], new[key], f"{location}.{key}", ignored)
+    elif isinstance(old, list) and isinstance(new, list):
+        assert len(new) == len(old), location
+        for index, pair in enumerate(zip(old, new, strict=True)):
+            assert_unchanged(*pair, f"{location}[{index}]", ignored)
+    else:
+        assert new == old, location
+
+
+def assert_data_intact(app, baseline):
+    """Check the doctor's findings, sign-in, API responses and downloads against the baseline."""
+    findings = run_command(app, "doctor")
+    assert "ok " in findings
+    assert "BAD" not in findings
+    staff = sign_in(app, baseline, "staff")
+    api = ApiClient(app, baseline.manifest["token"])
+    for path, old in json.loads((baseline.snapshot / "api.json").read_bytes()).items():
+        new = api.read_resource(path)
+        if key := APPEND_ONLY.get(path):
+            known = {item[key] for item in old}
+            new = [item for item in new if item[key] in known]
+        assert_unchanged(old, new, path, COMPUTED_FIELDS.get(path.rpartition("/")[2], frozenset()))
+    for url, name in baseline.manifest["downloads"].items():
+        assert staff.download_file(url) == (baseline.snapshot / "downloads" / name).read_bytes(), url
+
+
+def assert_registered(api, pdf, reference):
+    response = api.send_request("POST", "/verify", json={"sha256": hashlib.sha256(pdf).hexdigest()})
+    assert reference in response.text
+
+
+def restore_backup(app, baseline):
+    run_command(
+        app, "restore", baseline.folder / "backup.rensho", "--keys", baseline.folder / "passphrase.txt"
+    )
+
+
+def test_data_folder_is_intact(upgraded_app, baseline):
+    assert_data_intact(upgraded_app, baseline)
+
+    manifest, client = baseline.manifest, upgraded_app.test_client()
+    grant = client.post("/api/oauth/token", data={"grant_type": "client_credentials", **manifest["oauth"]})
+    assert ApiClient(upgraded_app, grant.get_json()["access_token"]).read_resource("/members")
+    assert "BEGIN:VEVENT" in client.get(manifest["calendar"]).text
+
+    member = sign_in(upgraded_app, baseline, "chidori")
+    receipt = member.download_file(f"/signoffs/{manifest['signoffs']['recorded']}/receipt.json")
+    assert receipt == (baseline.snapshot / "downloads" / "receipt.recorded.json").read_bytes()
+    works = member.open_page(f"/campaigns/{manifest['open_vote']['campaign']}/works")
+    assert manifest["unsubmitted_title"] in works.text
+
+
+def test_letter_verifies_online(upgraded_app, baseline):
+    api, reference = ApiClient(upgraded_app, baseline.manifest["token"]), baseline.manifest["reference"]
+    for edition in ("public", "addressee"):
+        pdf = (baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes()
+        assert_registered(api, pdf, reference)
+        page = Browser(upgraded_app).open_page("/verify").submit_form(file=(io.BytesIO(pdf), "letter.pdf"))
+        assert reference in page.text
+        assert "is genuine" in page.text
+
+
+def test_pending_work_and_open_vote_are_completed(upgraded_app, baseline, tmp_path):
+    app, manifest = upgraded_app, baseline.manifest
+    vote, password = manifest["open_vote"], manifest["password"]
+    round_path, api = f"/rounds/{vote['round']}", ApiClient(app, manifest["token"])
+
+    member = sign_in(app, baseline, "brume", with_recovery_code=True)
+    consents = {"text": "y", "mandate": "y", "naming": "public", "listing": "public", "corrections": "y"}
+    member.open_page(f"{round_path}/sign").submit_form(decision="approve", password=password, **consents)
+    assert api.send_request("POST", f"{round_path}/close").get_json()["state"] == "carried"
+    sign_in(app, baseline, "officer").open_page(f"{round_path}/countersign").submit_form(password=password)
+    staff = sign_in(app, baseline, "staff")
+    staff.open_page(f"/letters/{vote['letter']}/issue").submit_form(password=password)
+    run_command(app, "worker", "--once")
+
+    (issue,) = api.read_resource(f"/campaigns/{vote['campaign']}/issues")
+    assert issue["state"] == "sealed"
+    assert issue["reference"] != manifest["reference"]
+    assert_registered(
+        api, api.send_request("GET", f"/issues/{issue['id']}/editions/public").data, issue["reference"]
+    )
+
+    mails = [message_from_bytes(path.read_bytes()) for path in (tmp_path / "data" / "outbox").glob("*.eml")]
+    assert manifest["pending_recipient"] in [mail["To"] for mail in mails]
+    with zipfile.ZipFile(io.BytesIO(staff.download_file(f"/work/{manifest['pending_task']}/file"))) as bundle:
+        assert "association/certificate.pdf" in bundle.namelist()
+
+
+def test_backup_restores_into_sqlite(open_app, baseline):
+    restore_backup(open_app(), baseline)
+    assert_data_intact(open_app(), baseline)  # Restart, to load the restored keys.
+
+
+@pytest.mark.postgres
+def test_backup_restores_into_postgresql(postgres_admin, postgres_cluster, open_app, baseline, monkeypatch):
+    # The doctor compares clocks, and the server's is not set back to the baseline's date.
+    monkeypatch.setattr("portal.db.clock", lambda _session: None)
+    name = f"upgrade_{new_id()}"
+    postgres_admin.exec_driver_sql(f"CREATE DATABASE {name}")
+    restore_backup(open_app(DATABASE_URL=postgres_cluster % name), baseline)
+    assert_data_intact(open_app(DATABASE_URL=postgres_cluster % name), baseline)
