@@ -38,20 +38,11 @@ from portal.letters import seal
 from portal.letters.seal import Sealer
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
-from tests.needs import (  # the hooks are pytest's
-    CHROMIUM,
-    POSTGRES,
-    chromium,
-    postgres_program,
-    pytest_make_collect_report,  # noqa: F401
-    pytest_runtest_makereport,  # noqa: F401
-    pytest_runtest_setup,  # noqa: F401
-    pytest_terminal_summary,  # noqa: F401
-)
+from tests.needs import POSTGRES, postgres_program
 from tests.network import no_network  # noqa: F401 - autouse: no test reaches a network
+from tests.tiers import SHARED_DATA, SOAK
 
 ROOT = Path(__file__).resolve().parent.parent
-SHARED = ROOT.parent / "shared" / "data"
 
 _ROOM = 6 << 30
 
@@ -76,7 +67,7 @@ if QUICK:
 settings.register_profile(
     "default",
     deadline=None,
-    derandomize=not os.environ.get("RENSHO_SOAK"),
+    derandomize=not SOAK,
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
 )
 settings.load_profile("default")
@@ -94,16 +85,9 @@ LONG = (
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Put the longest first; skip, and say why, what this machine lacks."""
+    """Start the longest files first."""
     place = {str(ROOT / "tests" / name): number for number, name in enumerate(LONG)}
     items.sort(key=lambda item: place.get(str(item.path), len(LONG)))
-    no_browser = pytest.mark.skip(reason=CHROMIUM.missing)
-    no_shared = pytest.mark.skip(reason="the shared real data (../shared/data) is not here")
-    for item in items:
-        if item.get_closest_marker("shared") and not SHARED.is_dir():
-            item.add_marker(no_shared)
-        if item.get_closest_marker("browser") and chromium() is None:
-            item.add_marker(no_browser)
 
 
 class _ByFile(LoadFileScheduling):
@@ -248,7 +232,7 @@ def a_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
 @pytest.fixture(scope="session")
 def shared_data() -> Path:
-    return SHARED
+    return SHARED_DATA
 
 
 # --- PostgreSQL: a cluster of our own in a temporary folder ---------------------------------------

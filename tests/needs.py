@@ -1,13 +1,7 @@
-"""Programs that tests need besides Python's packages: what is missing, what to do, and that CI has all.
-
-A test that lacks one is skipped. With ``RENSHO_NO_SKIP=yes`` (set by ``.ci/run``) a skipped test is a
-failed one, so that a whole kind of tests cannot fall away unnoticed.
-"""
+"""Find the programs that integration tests need, and say how to install a missing one."""
 
 import os
 import shutil
-import time
-from collections.abc import Generator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -169,68 +163,3 @@ def tool(name: str) -> str:
     if found is None:
         pytest.skip(PROGRAMS[name].missing)
     return found
-
-
-# --- hooks of pytest, taken over by conftest.py ---------------------------------------------------
-
-
-def nothing_may_be_skipped() -> bool:
-    return os.environ.get("RENSHO_NO_SKIP") == "yes"
-
-
-def _fail(report: pytest.TestReport | pytest.CollectReport) -> None:
-    reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
-    report.outcome = "failed"
-    report.longrepr = f"Nothing may be skipped here (RENSHO_NO_SKIP), but this was. {reason}"
-
-
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    report = yield
-    known = hasattr(report, "wasxfail") or _is_late(report)
-    if report.skipped and not known and nothing_may_be_skipped():
-        _fail(report)
-    return report
-
-
-LATE = "no time was left for it"
-CAN_WAIT = frozenset({"browser", "faults", "fuzz", "journeys", "rehearsal"})
-"""Folders of tests that start browsers and servers: where a machine is slow, they are left to `make soak`."""
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Begin none of `CAN_WAIT` after ``RENSHO_UNTIL`` (seconds since 1970): the others must come to their end."""
-    until = float(os.environ.get("RENSHO_UNTIL", "inf"))
-    if time.time() > until and CAN_WAIT.intersection(item.path.parts):
-        pytest.skip(LATE)
-
-
-def _is_late(report: pytest.TestReport) -> bool:
-    return isinstance(report.longrepr, tuple) and LATE in report.longrepr[2]
-
-
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
-    report = yield
-    if report.skipped and nothing_may_be_skipped():
-        _fail(report)
-    return report
-
-
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Say once, at the end, what was left out for lack of time, and what to install so that nothing is skipped."""
-    late = [one.nodeid for one in terminalreporter.stats.get("skipped", ()) if _is_late(one)]
-    if late:
-        terminalreporter.section(f"{len(late)} tests were not begun: {LATE}; make soak runs them")
-        for name in late:
-            terminalreporter.line(name)
-    lacks = missing()
-    if not lacks:
-        return
-    terminalreporter.section("not installed on this machine")
-    for need in lacks:
-        terminalreporter.line(f"{need.name}, for {need.what_for}:")
-        terminalreporter.line(f"    Debian, Ubuntu: {need.debian}")
-        terminalreporter.line(f"    macOS:          {need.mac}")
-    terminalreporter.line("Without them the tests that need them are skipped; the portal runs all the same.")

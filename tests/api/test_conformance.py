@@ -1,17 +1,16 @@
 """The API does what its description says, as Schemathesis sees it; with RENSHO_SOAK=yes in 20,000 cases."""
 
-import os
-
 import pytest
 
 from tests.api import conformance
 from tests.conftest import empty_postgres
+from tests.tiers import SOAK
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3_600)]
 
 
 def test_no_check_fails(request, portal, database, tmp_path):
-    if os.environ.get("RENSHO_SOAK"):
+    if SOAK:
         assert conformance.main(url="" if database.is_sqlite else empty_postgres(request, "conformance")) == 0
         return
     counts = conformance.Counts()

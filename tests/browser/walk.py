@@ -6,7 +6,6 @@ only the latter; the soak looks at each that is made otherwise. Each language is
 the work; what is reached by doing something is played in English, and in every language in the soak.
 """
 
-import os
 import re
 import sqlite3
 from collections import deque
@@ -23,9 +22,9 @@ from werkzeug.exceptions import HTTPException
 from tests.browser import pages
 from tests.browser.pages import Violation
 from tests.browser.site import Site, Visitor
+from tests.tiers import SOAK
 from tests.whole.crawl import ALIKE, Alike, parameterless
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
 _VOID = {"area", "base", "br", "col", "hr", "img", "input", "link", "meta", "source", "track", "wbr"}
 _SHAPE = ("class", "role", "type", "aria-current", "aria-expanded", "hidden", "disabled", "required")

@@ -3,7 +3,6 @@
 In full they are scripts (docs/deploying.md, "What it withstands"); `make soak` runs them longer here.
 """
 
-import os
 import shutil
 import signal
 import sys
@@ -20,8 +19,8 @@ from tests.faults import failover, full_disk, hosts, kill, load
 from tests.faults.at_work import People, Work, count, finish, in_inboxes
 from tests.faults.coalition import assemble, portal_of
 from tests.needs import tool
+from tests.tiers import SOAK
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(7200 if SOAK else 600)]
 ON_BOTH = pytest.mark.parametrize("kind", ["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
 

@@ -3,7 +3,6 @@
 With RENSHO_SOAK=yes it goes on until 10,000 acts have met a write or fsync that failed.
 """
 
-import os
 import time
 from datetime import UTC, datetime, timedelta
 
@@ -18,9 +17,10 @@ from tests.backup.conftest import issue
 from tests.faults import disks
 from tests.faults.disks import BROKEN, FULL, KEEPING, WRITING, Browser, Place, Work
 from tests.signoffs.conftest import stage_of
+from tests.tiers import SOAK
 
 __all__ = ["stage_of"]
-WANTED = 10_000 if os.environ.get("RENSHO_SOAK") else 50
+WANTED = 10_000 if SOAK else 50
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3_600)]
 
 

@@ -4,7 +4,6 @@ One table: five neighbours, each with every trouble of `TROUBLES`, and then well
 time-outs are shortened; with RENSHO_SOAK=yes they are the real ones.
 """
 
-import os
 import time
 from datetime import UTC, datetime, timedelta
 from urllib.parse import urlsplit
@@ -32,9 +31,9 @@ from tests.notifications.conftest import inbox
 from tests.notifications.test_delivery import add, rows, smtp, use
 from tests.oidc import hostile
 from tests.oidc.world import REACH, World, counts
+from tests.tiers import SOAK
 
 __all__ = ["inbox", "receiver", "smtp"]
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 SHORT = 0.5
 """Seconds of each time-out in the short form."""
 SLACK = 3.0

@@ -5,7 +5,6 @@ that anybody can send, as a request, on both databases.
 """
 
 import io
-import os
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
@@ -27,7 +26,6 @@ from tests.signoffs.conftest import stage_of
 from tests.signoffs.stage import CONSENTS
 
 __all__ = ["house", "stage_of"]
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 
 
 def test_the_acts_of_a_letter(database, stage_of, house):

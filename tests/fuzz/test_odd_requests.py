@@ -1,14 +1,12 @@
 """Odd requests over all routes and forms find nothing; with RENSHO_SOAK=yes there are 100,000."""
 
-import os
-
 import pytest
 
 from tests.conftest import empty_postgres
 from tests.fuzz.running import run, told
+from tests.tiers import SOAK
 from tests.whole.access.world import world
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(14_400 if SOAK else 900)]
 ON_POSTGRES = pytest.param("postgres", marks=pytest.mark.postgres)
 

@@ -4,7 +4,6 @@ Tries of all kinds are interleaved, each from a corner of its own, so that neith
 limits of attempts fall on one kind. `make soak` runs 200 of each, as the promise says; the suite fewer.
 """
 
-import os
 import re
 import statistics
 import time
@@ -17,8 +16,8 @@ from portal.identity import passwords
 from portal.identity.model import Person
 from tests.identity.house import Browser, change, person, small_app
 from tests.signed_in import with_an_app
+from tests.tiers import SOAK
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 TRIES = 200 if SOAK else 30
 MOST = 0.020
 """Seconds between the medians."""

@@ -1,6 +1,5 @@
 """The proof of a letter, changed in ten thousand ways: none leads from the letter to its log any more."""
 
-import os
 from itertools import islice
 from random import Random
 
@@ -13,8 +12,9 @@ from portal.letters.verification_verdict import Outcome
 from tests.audit.changed_proofs import changed_proofs
 from tests.letters.forgeries.genuine import proofs_of
 from tests.letters.seal_examples import LOG, entry_about, sealed_letter, sealer, stand_in_pdf
+from tests.tiers import SOAK
 
-COUNT = 10_000 if os.environ.get("RENSHO_SOAK") else 1_000
+COUNT = 10_000 if SOAK else 1_000
 
 
 @pytest.mark.hostile

@@ -4,7 +4,6 @@ Three times: at the portal, which has a register; offline with certificate, key 
 What then passes is what nobody could tell, and `docs/verifying.md` lists it with the reason.
 """
 
-import os
 import random
 import re
 from dataclasses import dataclass
@@ -31,8 +30,8 @@ from tests.letters.forgeries import (
 )
 from tests.letters.forgeries.genuine import letters
 from tests.letters.seal_examples import LOG, sealer
+from tests.tiers import SOAK
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 GROUPS = (behind, shadow, signatures, structure, contents)
 DOCS = Path(__file__).resolve().parents[2] / "docs" / "verifying.md"
 CHANGES = 5_000 if SOAK else 100

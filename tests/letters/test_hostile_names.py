@@ -4,7 +4,6 @@ What `pdftotext` gives back is compared without white space, for lines end where
 names that run from right to left. Nothing else is normalised.
 """
 
-import os
 import re
 import sys
 from contextlib import contextmanager
@@ -27,8 +26,8 @@ from tests.letters.seal_examples import AT, LOG, entry_about, projection_of, pro
 from tests.letters.world import open_test_house
 from tests.paper.examples import sample, table
 from tests.paper.reading import squeezed, text_of
+from tests.tiers import SOAK
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 ALL = names(500)
 TOGETHER = 25
 """Names in one letter."""

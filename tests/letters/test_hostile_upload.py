@@ -4,7 +4,6 @@ With ``RENSHO_SOAK=yes`` under the limits of every day, and the figures are prin
 """
 
 import json
-import os
 import subprocess
 import sys
 import zlib
@@ -16,8 +15,8 @@ from portal.kernel.digest import canonical, digest_bytes
 from portal.letters.schedule import COLUMNS
 from portal.letters.seal import seal_pdf
 from tests.letters.seal_examples import AT, projection_of, sealer, stand_in_pdf
+from tests.tiers import SOAK
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 LIMITS = {} if SOAK else {"seconds": 4, "megabytes": 300}
 PAGES = 2_000
 ROOT = Path(__file__).resolve().parents[2]

@@ -26,8 +26,7 @@ from portal.notifications import delivery, mailer
 from tests.letters.killed import in_child
 from tests.letters.seal_examples import stand_in_pdf
 from tests.letters.world import open_test_house
-
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
+from tests.tiers import SOAK
 
 
 @pytest.fixture

@@ -1,6 +1,5 @@
 """How members stand in the list of names and over their works: by their scripts, and however many they are."""
 
-import os
 import re
 
 import pytest
@@ -10,6 +9,7 @@ from tests.letters.specimens import letter, named
 from tests.letters.test_unchanged import document_digest
 from tests.paper.examples import projection, table
 from tests.paper.reading import squeezed, text_of
+from tests.tiers import SOAK
 
 
 def in_one_script(count, **more):
@@ -50,7 +50,7 @@ def test_layout_4_is_the_document_it_was():
 @pytest.mark.slow
 def test_the_largest_letter_has_every_member_and_every_work():
     """2,000 members; 100,000 works in the soak."""
-    each = 2_500 if os.environ.get("RENSHO_SOAK") else 5
+    each = 2_500 if SOAK else 5
     read = squeezed(text_of(letter(2_000, ("en", "ja"), each=each), "-raw"))
     assert [name for name, _, _ in named(2_000) if squeezed(name) not in read] == []
     assert len(re.findall(r"硝子の港第\d+期", read)) == 40 * each

@@ -5,7 +5,6 @@ it is clear that a lock keeps them out), so that the race is certain and not luc
 taken out in turn, at its own layer, and the invariant that it guards is seen to break.
 """
 
-import os
 import random
 import threading
 from contextlib import contextmanager, suppress
@@ -28,6 +27,7 @@ from portal.signoffs import counting
 from portal.signoffs import service as signoffs
 from portal.signoffs.model import Countersignature, Round, RoundState, Signoff
 from tests.letters.world import open_test_house
+from tests.tiers import SOAK
 
 THREADS = 40
 # Seconds that a thread waits for the others where no lock can keep them out: they come, however busy the machine.
@@ -199,7 +199,7 @@ def presses_of(stage, house, chance):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40 if os.environ.get("RENSHO_SOAK") else 2))
+@pytest.mark.parametrize("seed", range(40 if SOAK else 2))
 def test_forty_threads_press_every_button_of_the_last_hour(database, stage_of, house, seed):
     stage = stage_of(6, officers=1)
     stage.open("2/3")

@@ -17,8 +17,8 @@ from tests.letters.seal_examples import AT, projection_of, stand_in_pdf
 from tests.letters.specimens import SPECIMENS
 from tests.needs import jars, tool
 from tests.paper.examples import MEMBERS, projection, sample, table, works
+from tests.tiers import SOAK
 
-SOAK = os.environ.get("RENSHO_SOAK") == "yes"
 LETTERS = [
     ("addressee", ("en", "ja")), ("public", ("ja",)), ("public", ("en",)),
     *([("public", ("en", "ja")), ("addressee", ("ja",)), ("addressee", ("en",))] if SOAK else []),

@@ -1,6 +1,5 @@
 """Very many rules, rolls and votes: three evaluators agree, and the fewest approvals are the fewest."""
 
-import os
 import random
 from fractions import Fraction
 from itertools import combinations, product
@@ -12,8 +11,7 @@ from portal.signoffs.quorum import Voice, Voter, evaluate, parse_rule, rule_sent
 from tests.signoffs import at_random
 from tests.signoffs.by_the_words import Reader
 from tests.signoffs.test_quorum import brute
-
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
+from tests.tiers import SOAK
 
 
 def agreeing(seed, times):

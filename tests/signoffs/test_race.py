@@ -1,6 +1,5 @@
 """Many at once: barriers make the race certain, and the counts stay exact."""
 
-import os
 import threading
 import time
 from collections import Counter
@@ -22,6 +21,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.model import Round, Signoff
 from tests.conftest import ON_POSTGRES
 from tests.signoffs.stage import DEADLINE
+from tests.tiers import SOAK
 
 
 def at_once(*jobs):
@@ -370,7 +370,7 @@ def the_last_second(stage):
 @pytest.mark.timeout(900)
 def test_everybody_signs_in_the_last_second(database, stage_of):
     """30 members; 200 in the soak."""
-    members = 200 if os.environ.get("RENSHO_SOAK") else 30
+    members = 200 if SOAK else 30
     began = time.monotonic()
     stage = stage_of(members)
     ready = time.monotonic()

@@ -1,6 +1,5 @@
 """Reading the portal as a visitor does: every page that a link leads to, within reason."""
 
-import os
 import re
 from collections import deque
 from collections.abc import Callable
@@ -10,6 +9,7 @@ from urllib.parse import urldefrag, urljoin, urlsplit
 from flask import Flask
 from werkzeug.test import TestResponse
 
+from tests.tiers import SOAK
 from tests.whole.proof import Improper, ProofingClient, links, page
 
 _IDS = re.compile(r"[0-9a-f]{32}|[0-9]+|[A-Z]{2,6}-(?:R-)?[0-9]{4}-[0-9]{4}|(?<=/invitation/)[^/?]+")
@@ -72,7 +72,7 @@ def crawl(
     improper: list[str] = []
     reading, alike, waiting = (
         Reading(),
-        Alike(ALIKE if os.environ.get("RENSHO_SOAK") else alike_pages),
+        Alike(ALIKE if SOAK else alike_pages),
         deque(starts),
     )
     while waiting and len(reading.answers) < MOST:

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests import asvs
-from tests.conftest import SHARED
+from tests.tiers import SHARED_DATA
 
 JUNIT = """<testsuites><testsuite>
 <testcase classname="tests.a" name="test_one[x]"/><testcase classname="tests.a" name="test_two"><failure/></testcase>
@@ -20,7 +20,7 @@ def test_every_requirement_stands_once() -> None:
 
 @pytest.mark.shared
 def test_the_numbers_are_those_of_the_standard() -> None:
-    known = asvs.texts(SHARED / "asvs" / "asvs-5.0.0-en.csv")
+    known = asvs.texts(SHARED_DATA / "asvs" / "asvs-5.0.0-en.csv")
     assert list(known) == list(asvs.statements().numbers)
 
 

@@ -1,12 +1,12 @@
 """What check characters catch and what they miss, slip by slip; `docs/identifiers.md` says the same."""
 
-import os
 import re
 from pathlib import Path
 
 import pytest
 
 from tests.identifiers import KINDS, NUMBERS, changed, measure, refused, swapped, table, valid
+from tests.tiers import SOAK
 
 KIND = {kind.name: kind for kind in KINDS}
 MODULO_11 = ("ISBN-10", "ISSN", "ISNI")
@@ -79,7 +79,7 @@ def documented():
 
 def test_the_table_in_the_docs_is_the_one_that_is_measured():
     """In the short form: as many slips of one character for each number, and shares of swaps that are near."""
-    how_many = NUMBERS if os.environ.get("RENSHO_SOAK") else SHORT
+    how_many = NUMBERS if SOAK else SHORT
     found = [measure(kind, how_many) for kind in KINDS]
     lines = documented()
     if how_many == NUMBERS:

@@ -5,7 +5,6 @@ it was stopped (`soak`). What Hypothesis finds is kept here as it prints it: as 
 """
 
 import gc
-import os
 from collections import Counter
 
 import pytest
@@ -22,12 +21,12 @@ from tests.signoffs.histories.drawing import SIMPLE, YES
 from tests.signoffs.histories.ground import make_world
 from tests.signoffs.histories.machine import Histories
 from tests.signoffs.histories.vote import Said
+from tests.tiers import SOAK
 
 pytestmark = pytest.mark.undisturbed  # each history is one transaction, which a failure would end
 
 A_SEED = 9
 """Histories from one seed. With ten or more Hypothesis begins with short ones, and later varies what it has."""
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
 
 
 @pytest.fixture

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import html
-import os
 import re
 from collections import defaultdict
 from collections.abc import Iterator
@@ -19,6 +18,7 @@ from portal.db import Base
 from portal.kernel.act import OWN, POLICY, Permission, Role
 from portal.web import responses
 from tests.conftest import empty_postgres
+from tests.tiers import SOAK
 from tests.whole.access import walk
 from tests.whole.access.bodies import BODIES
 from tests.whole.access.walk import Line
@@ -68,9 +68,7 @@ def _version(watch: sa.Connection) -> object:
         return watch.exec_driver_sql(ask).scalar_one()
 
 
-@pytest.fixture(
-    scope="module", params=["sqlite", "postgres"] if os.environ.get("RENSHO_SOAK") else ["sqlite"]
-)
+@pytest.fixture(scope="module", params=["sqlite", "postgres"] if SOAK else ["sqlite"])
 def walked(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Walked]:
     """The whole walk, once. What a GET or HEAD writes stays written, and is noticed; a POST is taken back."""
     found, url = Walked(), empty_postgres(request, "access") if request.param == "postgres" else ""
