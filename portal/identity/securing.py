@@ -17,8 +17,8 @@ from portal.identity.forms import FactorForm, RenameForm, SecondForm, SetUpForm
 from portal.kernel.act import Act, Permission
 from portal.kernel.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, Refused, TooMany
 from portal.kernel.sentence import Sentence, say
-from portal.notifications.web import for_this_machine
 from portal.web.kept import Kept, kept, readable_path, unsealed
+from portal.web.local_access import is_demo_available
 from portal.web.requests import (
     SecondFactorNeeded,
     current_act,
@@ -226,7 +226,7 @@ def recovery_codes() -> ResponseReturnValue:
 @public(bp, "/inbox/authenticator")
 def authenticator() -> ResponseReturnValue:
     """The codes that the phones of the demonstration's people would show; nowhere else."""
-    if not for_this_machine().demo:
+    if not is_demo_available():
         raise NotFound
     act = current_act()
     return render_template(

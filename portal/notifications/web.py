@@ -8,7 +8,6 @@ from datetime import datetime
 from email import policy
 from email.message import EmailMessage
 from email.parser import BytesParser
-from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +25,7 @@ from portal.notifications import given_up, outbox
 from portal.notifications.model import MessageState
 from portal.web import tables
 from portal.web.listing import listing
+from portal.web.local_access import is_inbox_available
 from portal.web.requests import current_act, public, route
 from portal.web.responses import done
 from portal.web.tables import Choice, Column, Spec
@@ -177,28 +177,11 @@ class Mail:
 
 
 def for_this_machine() -> Settings:
-    """The settings, on pages that show what lets people in: mail with links, codes. Else `NotFound`.
-
-    Mail as files is not enough: the portal must also be one that only its own machine reaches, and this
-    request must come from that machine.
-    """
-    settings: Settings = current_app.extensions["rensho-settings"]
-    if not settings.shows_inbox or not _from_this_machine():
+    """Return the settings if this request may read the inbox; raise `NotFound` otherwise."""
+    if not is_inbox_available():
         raise NotFound
+    settings: Settings = current_app.extensions["rensho-settings"]
     return settings
-
-
-def _folder() -> Path:
-    """Where the messages are; there is no inbox where real mail is sent or strangers can come."""
-    return for_this_machine().outbox_dir
-
-
-def _from_this_machine() -> bool:
-    try:
-        caller = ip_address(request.remote_addr or "")
-    except ValueError:
-        return False
-    return (getattr(caller, "ipv4_mapped", None) or caller).is_loopback
 
 
 def _mail(path: Path) -> Mail:
@@ -225,15 +208,17 @@ def linked(text: str) -> Markup:
 @public(bp, "/inbox")
 def inbox() -> ResponseReturnValue:
     """All messages of this installation, newest first."""
-    folder = _folder()
+    settings = for_this_machine()
+    folder = settings.outbox_dir
     paths = sorted(folder.glob("*.eml"), reverse=True)[:_NEWEST] if folder.is_dir() else []
-    return render_template("notifications/inbox.html", mails=[_mail(path) for path in paths])
+    mails = [_mail(path) for path in paths]
+    return render_template("notifications/inbox.html", mails=mails, has_mail_server=settings.mail != "inbox")
 
 
 @public(bp, "/inbox/<message_id>")
 def mail(message_id: str) -> ResponseReturnValue:
     """One message."""
-    path = _folder() / f"{message_id}.eml"
+    path = for_this_machine().outbox_dir / f"{message_id}.eml"
     if not _ID.fullmatch(message_id) or not path.is_file():
         raise NotFound
     shown = _mail(path)

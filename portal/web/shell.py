@@ -20,6 +20,7 @@ from portal.kernel.act import Act, Permission
 from portal.kernel.sentence import LANGUAGES, TRANSLATIONS
 from portal.web import assets, styleguide, templating, written
 from portal.web.kept import readable_path
+from portal.web.local_access import is_demo_available, is_inbox_available
 from portal.web.marking import company_marked, marked
 from portal.web.requests import current_act, language, local_path, public, seat_field, signed_in
 from portal.web.shortcuts import shortcuts
@@ -132,7 +133,8 @@ def init(app: Flask, settings: Settings) -> None:
         languages=LANGUAGE_NAMES,
         rehearsal=settings.rehearsal,
         demo=settings.demo,
-        inbox=settings.shows_inbox,
+        is_demo_available=is_demo_available,
+        is_inbox_available=is_inbox_available,
         may=lambda permission: current_act().may(Permission(permission)),
     )
     app.jinja_env.globals["portal_name"] = _l("Rensho")

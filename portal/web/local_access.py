@@ -1,0 +1,59 @@
+"""Guard the pages that let a visitor in without credentials: demo sign-in, demo codes and the inbox.
+
+Views and templates call the same functions, so a link is shown only if its page is available.
+"""
+
+from __future__ import annotations
+
+from ipaddress import ip_address
+from typing import Final
+
+from flask import current_app, request
+
+from portal.config import Settings
+
+# Parts of lowercase header names that proxies, tunnels and CDNs add, such as X-Forwarded-For,
+# X-Original-Forwarded-For, True-Client-IP and CF-Connecting-IP.
+_FORWARDING_NAME_PARTS: Final = ("forwarded", "real-ip", "client-ip", "connecting-ip", "x-original-")
+_FORWARDING_NAMES: Final = frozenset({"via", "cdn-loop"})
+
+
+def is_local_installation(settings: Settings) -> bool:
+    """Return True if the base URL is a loopback address and no proxy is trusted."""
+    return settings.local and not settings.trusted_proxies
+
+
+def is_demo_available() -> bool:
+    """Return True if this request may use the demo sign-in and see the demo's one-time codes."""
+    return _get_settings().demo and _is_direct_local_request()
+
+
+def is_inbox_available() -> bool:
+    """Return True if this request may read the inbox: in demo mode, or when no mail server is set."""
+    settings = _get_settings()
+    return (settings.demo or settings.mail == "inbox") and _is_direct_local_request()
+
+
+def _get_settings() -> Settings:
+    settings: Settings = current_app.extensions["rensho-settings"]
+    return settings
+
+
+def _is_direct_local_request() -> bool:
+    # A proxy on the same machine also connects from loopback; only its headers give it away.
+    return is_local_installation(_get_settings()) and _is_loopback_peer() and not _has_forwarding_header()
+
+
+def _is_loopback_peer() -> bool:
+    try:
+        peer = ip_address(request.remote_addr or "")
+    except ValueError:
+        return False
+    return (getattr(peer, "ipv4_mapped", None) or peer).is_loopback
+
+
+def _has_forwarding_header() -> bool:
+    names = (name.lower() for name, _value in request.headers)
+    return any(
+        name in _FORWARDING_NAMES or any(part in name for part in _FORWARDING_NAME_PARTS) for name in names
+    )
