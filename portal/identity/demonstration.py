@@ -9,16 +9,18 @@ from __future__ import annotations
 import base64
 import hmac
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.identity import codes
+from portal.identity import codes, passwords
 from portal.identity.factors import keep_app, secret_of
 from portal.identity.model import Person, Totp
 from portal.kernel.act import Act
 from portal.kernel.box import first
+from portal.kernel.errors import NotFound
 from portal.notifications import mailer
 
 _BYTES: Final = 20
@@ -61,6 +63,34 @@ def codes_of_now(session: Session, act: Act) -> tuple[Shown, ...]:
         code = codes.code_of_step(secret, step) if step <= now + codes.DRIFT else None
         found.append(Shown(person.name, person.email, code))
     return tuple(found)
+
+
+def issue_demo_code(session: Session, act: Act, *, person_id: str) -> str:
+    """Return the current one-time code of a demo account, and make it usable again if it was used.
+
+    Otherwise a visitor who switches users quickly would run out of codes after two sign-ins in 30 seconds.
+    Raises `NotFound` unless the person has the demo authenticator, so real users' codes stay single-use.
+    """
+    app, secret = session.get(Totp, person_id, with_for_update=True), _secret(person_id)
+    if app is None or secret_of(app) != secret:
+        raise NotFound
+    step = codes.step_of(act.at)
+    app.last_step = min(app.last_step, step - 1)
+    return codes.code_of_step(secret, step)
+
+
+def has_published_password(session: Session, person_id: str, published: str) -> bool:
+    """Return True if the account's password is *published*.
+
+    The check is cached and not rate-limited: never pass it user input.
+    """
+    password_hash = session.scalar(sa.select(Person.password_hash).where(Person.id == person_id))
+    return _matches_published(password_hash, published)
+
+
+@lru_cache(maxsize=64)
+def _matches_published(password_hash: str | None, published: str) -> bool:
+    return passwords.matches(password_hash, published)
 
 
 def seconds_left(act: Act) -> int:

@@ -25,7 +25,13 @@ from portal.identity.arriving import (
     would_lead_to,
 )
 from portal.identity.checking import SIGN_IN, Answer, ask, count_ask
-from portal.identity.demonstration import codes_of_now, give_app, seconds_left
+from portal.identity.demonstration import (
+    codes_of_now,
+    give_app,
+    has_published_password,
+    issue_demo_code,
+    seconds_left,
+)
 from portal.identity.events import EventKind, EventView, account_events, taken_back_since
 from portal.identity.events import note as note_event
 from portal.identity.factors import (
@@ -183,10 +189,12 @@ __all__ = [
     "finish",
     "forget_factors",
     "give_app",
+    "has_published_password",
     "has_second_factor",
     "here",
     "in_use",
     "is_past",
+    "issue_demo_code",
     "keep_app",
     "keep_recovery_codes",
     "links",

@@ -305,6 +305,12 @@ def list_invitations(session: Session, act: Act, *, member_id: str | None) -> tu
     return views_of(session, session.scalars(query))
 
 
+def has_pending_invitations(session: Session) -> bool:
+    """Return True if any invitation is unanswered, even an expired one. The caller checks access."""
+    pending = sa.select(Invitation.id).where(Invitation.state == InvitationState.pending)
+    return session.scalar(pending.limit(1)) is not None
+
+
 def called(row: Invitation) -> Sentence:
     """How a refusal names the invitation."""
     return say("The invitation of %(email)s", email=row.email)

@@ -3,29 +3,43 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.config import Settings
 from portal.drafting import brief as briefs
 from portal.drafting import commenting, passages, proposing, shipped, wording
 from portal.drafting import service as drafting
 from portal.drafting.audience import Audience
 from portal.identity import service as identity
 from portal.kernel.act import Act, Role, new_id, system_act
+from portal.kernel.errors import Refused
+from portal.kernel.sentence import SOURCE, Sentence, say
 from portal.letters.house import House
 from portal.members import service as members
 from portal.rehearsal import play
 from portal.rehearsal.inputs import example_association, example_stills
 from portal.signoffs import quorum
 from portal.signoffs import service as signoffs
+from portal.web.local_access import is_local_installation
 
 STAFF_EMAIL: Final = "sakura@alliance.example"
 OFFICER_EMAIL: Final = "makoto@alliance.example"
 SHOWN: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example")
-"""The two members whose people are told how to sign in: one has signed, one has not."""
+"""The two member users on the sign-in page: one has signed, one has not."""
 
+_SIGN_IN_USERS: Final = {
+    STAFF_EMAIL: say("Association staff: runs the campaign and issues the letter"),
+    OFFICER_EMAIL: say("Association officer: countersigns the letter"),
+    SHOWN[0]: say("Member company: has already approved the letter"),
+    SHOWN[1]: say("Member company: has not answered yet"),
+}
 _ROLES: Final = [Role.signatory, Role.manager, Role.contributor]
 _TOOK_PART: Final = frozenset({"joined", "submitted", "signed", "declined"})
 _GAVE_WORKS: Final = frozenset({"submitted", "signed", "declined"})
@@ -33,16 +47,121 @@ _CONSENTS: Final = {"eclair": ("addressee", "addressee"), "kazahaya": ("unnamed"
 """Naming and listing of those who do not agree to everything public."""
 
 
-def ensure(at: datetime, house: House) -> list[str]:
-    """Fill the demonstration if this installation is empty; the lines that say how to sign in."""
-    system = system_act(at)
-    if db.read(members.find_association, system) is None:
+@dataclass(frozen=True)
+class DemoUser:
+    """A demo account that has a button on the sign-in page."""
+
+    id: str
+    email: str
+    name: str
+    description: Sentence
+
+
+def ensure(at: datetime, house: House, *, language: str = SOURCE) -> list[str]:
+    """Add the demo data unless it is there already, and return sign-in instructions in *language*.
+
+    Raises `Refused`, without changing anything, if the installation is neither empty nor a demo.
+    """
+    if not db.read(_is_demo_installation, system_act(at)):
         fill(at, house)
-    return _sign_in_lines(house.settings.base_url)
+    return [line.render(language) for line in _describe_sign_in(house.settings)]
+
+
+def list_sign_in_users(session: Session, act: Act) -> tuple[DemoUser, ...]:
+    """Return the enabled demo users who still have the demo authenticator and the published password.
+
+    The address alone proves nothing: a real user may have been invited under the same one.
+    """
+    with_authenticator = _find_authenticator_emails(session, act)
+    users = []
+    for email, description in _SIGN_IN_USERS.items():
+        person = identity.find_person(session, email) if email in with_authenticator else None
+        if person and not person.disabled and _has_demo_password(session, person.id):
+            users.append(DemoUser(person.id, email, person.name, description))
+    return tuple(users)
+
+
+def check_demo_accounts(act: Act) -> Sentence | None:
+    """Return a warning that names the enabled demo accounts with the published password, or None."""
+    emails = db.read(_find_exposed_emails, act)
+    if not emails:
+        return None
+    return say(
+        "These demo accounts are enabled, and their password is published: %(emails)s. "
+        "Unless this installation is only a demo, disable each with “rensho person disable EMAIL”. "
+        "If one of them is the only administrator, add another administrator first.",
+        emails=", ".join(emails),
+    )
+
+
+def _find_exposed_emails(session: Session, act: Act) -> list[str]:
+    candidates = _list_example_emails() | _find_authenticator_emails(session, act)
+    return [
+        email
+        for person_id, email in _list_enabled_accounts(session)
+        if email in candidates and _has_demo_password(session, person_id)
+    ]
+
+
+def _is_demo_installation(session: Session, act: Act) -> bool:
+    """Return True if there is an enabled demo account and no real account is older.
+
+    Users whom a visitor invited to the demo are newer, so they do not make it a real installation.
+    """
+    example_emails, with_authenticator = _list_example_emails(), _find_authenticator_emails(session, act)
+    for person_id, email in _list_enabled_accounts(session):
+        if email in with_authenticator:
+            return True
+        if email not in example_emails:
+            return False
+        # The demo authenticator derives from the secret key, so it is not recognised after a key change.
+        if identity.has_second_factor(session, person_id) and _has_demo_password(session, person_id):
+            return True
+    return False
+
+
+def _is_empty_installation(session: Session, act: Act) -> bool:
+    return (
+        members.find_association(session, act) is None
+        and session.scalar(sa.select(identity.directory("people").c.id).limit(1)) is None
+        and not members.has_pending_invitations(session)
+    )
+
+
+def _list_enabled_accounts(session: Session) -> list[tuple[str, str]]:
+    """Return the ID and email address of each enabled account, oldest first."""
+    people = identity.directory("people").c
+    query = sa.select(people.id, people.email).where(~people.disabled).order_by(people.id)
+    return list(session.execute(query).tuples())
+
+
+def _list_example_emails() -> set[str]:
+    example = example_association()
+    return {row["email"] for row in (*example["people"], *(member["person"] for member in example["member"]))}
+
+
+def _find_authenticator_emails(session: Session, act: Act) -> set[str]:
+    return {entry.email for entry in identity.codes_of_now(session, act)}
+
+
+def _has_demo_password(session: Session, person_id: str) -> bool:
+    return identity.has_published_password(session, person_id, play.PASSWORD)
 
 
 def fill(at: datetime, house: House) -> str:
-    """Play the invented campaign up to the middle of its vote, at times before *at*; the campaign's id."""
+    """Play the fictional campaign up to the middle of its vote, at times before *at*, and return its ID.
+
+    Raises `Refused` if the installation has an association, a user or a pending invitation.
+    """
+    if not db.read(_is_empty_installation, system_act(at)):
+        raise Refused(
+            say(
+                "The demo cannot run in %(folder)s: this installation already has its own association, "
+                "users or invitations. No demo data was added. Set RENSHO_DATA to another folder, "
+                "and unset DATABASE_URL if it is set.",
+                folder=str(house.settings.data_dir),
+            )
+        )
     example = example_association()
     facts = briefs.read_toml(shipped.example("brief.toml", at.date()).encode(), "brief.toml")
     system = system_act(at - timedelta(days=20), "ja")
@@ -240,19 +359,20 @@ def _answer(act: Act, row: Mapping[str, Any], round_id: str) -> None:
     )
 
 
-def _sign_in_lines(base_url: str) -> list[str]:
-    """One line for each person a visitor may be, and where their codes are."""
-    people = (
-        ("staff", STAFF_EMAIL, "runs the campaign"),
-        ("officer", OFFICER_EMAIL, "countersigns"),
-        ("member", SHOWN[0], "has signed"),
-        ("member", SHOWN[1], "has not answered yet"),
-    )
-    width = max(len(address) for _, address, _ in people)
-    lines = [
-        f"{kind:8} {address:{width}}  password: {play.PASSWORD}   ({what})" for kind, address, what in people
-    ]
+def _describe_sign_in(settings: Settings) -> list[Sentence]:
+    if not is_local_installation(settings):
+        return [
+            say(
+                "The demo sign-in works only on this computer. "
+                "Unset RENSHO_BASE_URL and RENSHO_TRUSTED_PROXIES to use it."
+            )
+        ]
     return [
-        *lines,
-        f"{'codes':8} {base_url}/inbox/authenticator  (asked after the password; each works once)",
+        say("Choose a demo user at %(url)s (no password needed).", url=f"{settings.base_url}/sign-in"),
+        say(
+            "To try the ordinary sign-in: %(email)s, password “%(password)s”, codes at %(url)s",
+            email=STAFF_EMAIL,
+            password=play.PASSWORD,
+            url=f"{settings.base_url}/inbox/authenticator",
+        ),
     ]

@@ -350,8 +350,8 @@ def test_up_starts_answers_keeps_what_was_done_and_stops_quickly(tmp_path):
         assert urlopen(f"{first.url}/healthz", timeout=5).read() == b"ok\n"
         with urlopen(f"{first.url.replace('localhost', '127.0.0.1')}/", timeout=5) as page:
             assert page.status == 200
-        assert all(address in first.said for address in (demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.SHOWN))
         assert first.said.startswith(f"Data folder: {data}\nDatabase: {data / 'rensho.db'}\n")
+        assert f"Choose a demo user at {first.url}/sign-in" in first.said
         asked_to_stop = time.monotonic()
     assert time.monotonic() - asked_to_stop < 10
     in_use(data)
