@@ -205,7 +205,7 @@ def create_app(settings: Settings | None = None) -> Flask:
         importlib.import_module(module)  # adds pages to its room's, and commands
     for room in ROOMS:
         app.register_blueprint(importlib.import_module(f"portal.{room}.web").bp)
-    for module in ("portal.desk.help", "portal.api.web", "portal.api.serving"):
+    for module in ("portal.desk.help", "portal.api.web", "portal.api.serving", "portal.rehearsal.web"):
         app.register_blueprint(importlib.import_module(module).bp)
     measures = operations.measured(settings)
     operations.init(app, house, measures)

@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(20_000)]
 NOBODYS = {
     "v1.access_token", "v1.verify", "identity.company_link", "identity.new_address", "identity.passkey", "identity.passkey_options",
     "identity.recovery_text", "identity.remove_app", "identity.reset", "identity.second", "identity.second_factor",
-    "identity.sign_in", "members.seats",
+    "identity.sign_in", "members.seats", "demo.sign_in",
 }  # fmt: skip
 """Forms that the world of the access matrix has no good answer for (tests/whole/access/test_matrix.py)."""
 

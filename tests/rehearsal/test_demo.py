@@ -2,6 +2,7 @@
 
 import tomllib
 from collections import Counter
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -11,6 +12,7 @@ from portal.campaigns import service as campaigns
 from portal.config import Settings
 from portal.identity import service as identity
 from portal.kernel.act import Role, system_act
+from portal.kernel.errors import Refused
 from portal.letters.house import House, open_house
 from portal.members import service as members
 from portal.notifications import delivery, mailer
@@ -19,6 +21,7 @@ from portal.rehearsal.inputs import EXAMPLE
 from portal.signoffs import service as signoffs
 from portal.works import service as works
 from tests.conftest import make_act
+from tests.rehearsal.test_demo_sign_in import OWN_PASSWORD, create_account, now
 
 EXAMPLE_MEMBERS = tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))["member"]
 
@@ -46,15 +49,17 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: House, datab
     assert demo.ensure(datetime.now(UTC), house) == lines
     assert everything(database) == before
 
-    assert len(lines) == 5
-    assert lines[-1].startswith("codes")
-    told = {address: line for line in lines for address in line.split() if "@" in address}
-    assert set(told) == {demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.SHOWN}
-    roles = {}
-    for address, line in told.items():
-        assert address.endswith(".example")
-        assert play.PASSWORD in line
-        roles[address] = sign_in(address, play.PASSWORD)
+    buttons, ordinary = lines
+    assert "http://localhost:8000/sign-in" in buttons
+    for detail in (demo.STAFF_EMAIL, play.PASSWORD, "http://localhost:8000/inbox/authenticator"):
+        assert detail in ordinary
+    assert "デモ用ユーザー" in demo.ensure(datetime.now(UTC), house, language="ja")[0]
+    behind_proxy = replace(house, settings=replace(house.settings, trusted_proxies=1))
+    (warning,) = demo.ensure(datetime.now(UTC), behind_proxy)
+    assert "RENSHO_TRUSTED_PROXIES" in warning
+
+    users = db.read(demo.list_sign_in_users, system_act(datetime.now(UTC)))
+    roles = {user.email: sign_in(user.email, play.PASSWORD) for user in users}
     assert Role.case_manager in roles[demo.STAFF_EMAIL]
     assert Role.officer in roles[demo.OFFICER_EMAIL]
     assert all(Role.signatory in roles[address] for address in demo.SHOWN)
@@ -114,3 +119,85 @@ def test_who_has_nobody_on_the_portal_yet_can_still_accept(house: House):
     ]
     assert waiting
     assert not [one.email for one in waiting if one.state == "pending" and one.expired(staff.at)]
+
+
+def add_association() -> None:
+    db.run(
+        members.set_association, now(), names={"en": "Harbour Guild", "ja": "港組合"}, code="HG",
+        address={"en": ["1 Quay Street"], "ja": ["港町1"]}, contact="office@association.example",
+    )  # fmt: skip
+
+
+def add_invitation() -> None:
+    db.run(members.create_first_administrator, now(), email="real@association.example", name="Real Admin")
+
+
+def add_user() -> None:
+    create_account("real@association.example", password=OWN_PASSWORD, demo_authenticator=False)
+
+
+def add_user_with_a_demo_address() -> None:
+    create_account(demo.STAFF_EMAIL, password=OWN_PASSWORD, demo_authenticator=False)
+
+
+def add_disabled_user() -> None:
+    person_id = create_account("real@association.example", password=OWN_PASSWORD, demo_authenticator=False)
+    db.run(identity.disable, now(), person_id=person_id)
+
+
+def add_user_then_demo_account() -> None:
+    """Reproduce a real installation to which an earlier version added the demo."""
+    add_user()
+    create_account(demo.STAFF_EMAIL)
+
+
+@pytest.mark.parametrize(
+    "add_real_data",
+    [
+        add_association,
+        add_invitation,
+        add_user,
+        add_user_with_a_demo_address,
+        add_disabled_user,
+        add_user_then_demo_account,
+    ],
+)
+def test_a_real_installation_is_refused_and_left_unchanged(house: House, database, add_real_data):
+    add_real_data()
+    before = everything(database)
+    with pytest.raises(Refused) as refusal:
+        demo.ensure(datetime.now(UTC), house)
+    for language in ("en", "ja"):
+        assert str(house.settings.data_dir) in refusal.value.sentence.render(language)
+        assert "RENSHO_DATA" in refusal.value.sentence.render(language)
+    assert everything(database) == before
+
+
+@pytest.mark.parametrize(
+    "change", [{"password": OWN_PASSWORD}, {"demo_authenticator": False}], ids=["password", "authenticator"]
+)
+def test_a_demo_is_still_recognised_after_a_visitor_changed_it(house: House, database, change):
+    create_account(demo.STAFF_EMAIL, **change)
+    add_user()
+    before = everything(database)
+    assert "/sign-in" in demo.ensure(datetime.now(UTC), house)[0]
+    assert everything(database) == before
+
+
+def test_the_warning_names_enabled_accounts_with_the_published_password(house: House):
+    add_user_with_a_demo_address()
+    assert demo.check_demo_accounts(now()) is None
+
+    create_account(demo.SHOWN[0], password=OWN_PASSWORD)
+    exposed = {
+        demo.OFFICER_EMAIL: create_account(demo.OFFICER_EMAIL, demo_authenticator=False),
+        "renamed@alliance.example": create_account("renamed@alliance.example"),
+    }
+    warning = demo.check_demo_accounts(now())
+    assert warning.params["emails"] == ", ".join(exposed)
+    assert "password is published" in str(warning)
+    assert all("rensho person disable EMAIL" in warning.render(language) for language in ("en", "ja"))
+
+    for person_id in exposed.values():
+        db.run(identity.disable, now(), person_id=person_id)
+    assert demo.check_demo_accounts(now()) is None

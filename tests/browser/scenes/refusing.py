@@ -47,11 +47,11 @@ def wrong_until_it_waits(one: Walker) -> None:
         one.page.fill("#email", "nobody@alliance.example")
         one.page.fill("#password", "a wrong password")
         if number == 0:
-            arrives(one, send(one.page), "/sign-in wrong", status=None)
+            arrives(one, send(one.page, 1), "/sign-in wrong", status=None)
             continue
         one.listener.start(one.where("/sign-in wrong too often"), "/sign-in")
         with one.page.expect_navigation(wait_until="load") as coming:
-            send(one.page)()
+            send(one.page, 1)()
         if coming.value.status == 429:
             one.seen.statuses.add(429)
             one.looks("/sign-in wrong too often")

@@ -56,7 +56,7 @@ def second_factors(director: Director) -> None:
         one.page.goto(site.url + "/sign-in")
         one.page.fill("#email", "iris@alliance.example")
         one.page.fill("#password", play.PASSWORD)
-        arrives(one, send(one.page), "/sign-in second step", status=200)
+        arrives(one, send(one.page, 1), "/sign-in second step", status=200)
         one.page.fill("#code", "000000")
         arrives(one, send(one.page), "/sign-in/second wrong", status=422)
 

@@ -356,6 +356,7 @@ BODIES: Mapping[str, Maker] = {
     "identity.second": {}, "identity.second_factor": {},
     "identity.sign_in": {"email": "nobody@fca.example", "password": "wrong"},
     "identity.sign_out": {},
+    "demo.sign_in": {"user": "sakura@alliance.example"},
     "letters.draft": {}, "letters.head": {"no_logo": "y"}, "letters.make_bundle": {},
     "letters.publish": {}, "letters.reserve": {},
     "letters.verify": lambda _made: {"file": _file("none at all", "letter.pdf")},

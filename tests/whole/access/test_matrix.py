@@ -179,6 +179,7 @@ def test_every_post_is_sent_with_what_does_it(walked: Walked) -> None:
         if not any(cell["own"] in {"200", "204", "303"} for cell in one.cells.values())
     ]
     assert useless == [
+        "demo.sign_in",  # there are no demo accounts here; see tests/rehearsal/test_demo_sign_in.py
         "identity.company_link",  # nobody answers at the provider's address
         "identity.new_address",  # by a link that is none
         "identity.passkey",  # signing in, with nothing given

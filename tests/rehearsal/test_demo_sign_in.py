@@ -1,0 +1,267 @@
+"""Test the demo's sign-in buttons, the prefilled identity check and the guard on local-only pages."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+import html5lib
+import pytest
+import sqlalchemy as sa
+from flask import Flask
+from flask.testing import FlaskClient
+from werkzeug.test import TestResponse
+
+from portal import db
+from portal.identity import service as identity
+from portal.kernel.act import Act, FactorKind, Role, system_act
+from portal.kernel.errors import NotFound
+from portal.members import service as members
+from portal.rehearsal import demo, play
+from portal.signoffs import service as signoffs
+from tests.conftest import make_act
+from tests.signed_in import ask_for_proofs, client_for, with_an_app
+from tests.whole import proof
+from tests.whole.small import small_app, submit
+
+USERS = [demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.SHOWN]
+OWN_PASSWORD = "seven herons cross the bridge"
+FORWARDING_HEADERS = [
+    "Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP", "Via",
+    "X-Original-Host", "True-Client-IP", "CF-Connecting-IP", "CDN-Loop",
+]  # fmt: skip
+INBOX = {"inbox", "inbox link"}
+EVERYTHING = INBOX | {"buttons", "button route", "codes", "codes link on inbox", "codes link on second step"}
+
+
+@pytest.fixture
+def app(tmp_path: Path, sqlite_database: db.Database) -> Iterator[Flask]:
+    """Return an empty installation in demo mode, with real identity checks."""
+    with small_app(tmp_path, sqlite_database, demo=True) as application:
+        ask_for_proofs(application)
+        yield application
+
+
+def now() -> Act:
+    return system_act(datetime.now(UTC))
+
+
+def create_account(email: str, *, password: str = play.PASSWORD, demo_authenticator: bool = True) -> str:
+    person = db.run(
+        identity.create_person, now(), email=email, name="試験 花子", language="ja", password=password
+    )
+    if demo_authenticator:
+        db.run(identity.give_app, now(), person_id=person.id)
+    else:
+        with_an_app(person.id)
+    return person.id
+
+
+def change_settings(app: Flask, **changes: Any) -> None:
+    app.extensions["rensho-settings"] = replace(app.extensions["rensho-settings"], **changes)
+
+
+def click_button(client: FlaskClient, email: str, **fields: str) -> TestResponse:
+    return submit(client, "/sign-in/demo", on="/help", user=email, **fields)
+
+
+def list_buttons(html: str) -> list[str | None]:
+    return [button.get("value") for button in proof.page(html).iter("button") if button.get("name") == "user"]
+
+
+def read_form(html: str, field: str) -> dict[str, str]:
+    """Return what a browser sends for the untouched form that contains *field*."""
+    page = html5lib.parse(html, namespaceHTMLElements=False)
+    form = next(form for form in page.iter("form") if form.find(f".//*[@name='{field}']") is not None)
+    return {
+        element.get("name", ""): element.get("value", "")
+        for element in form.iter("input")
+        if element.get("type") not in {"radio", "checkbox"} or element.get("checked") is not None
+    }
+
+
+def load_session(client: FlaskClient) -> identity.SessionView | None:
+    with client.session_transaction() as cookie:
+        token = cookie.get("_user_id", "")
+    return db.read(lambda session, act: identity.load_session(session, token, act.at), now())
+
+
+def find_exposed(app: Flask, **request: Any) -> set[str]:
+    """Return the local-only pages and links that such a request gets."""
+    client = app.test_client()
+    page = client.get("/sign-in", **request).text
+    token = read_form(page, "email")["csrf_token"]
+    credentials = {"csrf_token": token, "email": demo.STAFF_EMAIL, "password": play.PASSWORD}
+    second_step = client.post("/sign-in", data=credentials, **request)
+    assert second_step.status_code == 200
+    inbox, codes = client.get("/inbox", **request), client.get("/inbox/authenticator", **request)
+    button = client.post("/sign-in/demo", data={"csrf_token": token, "user": demo.STAFF_EMAIL}, **request)
+    assert {inbox.status_code, codes.status_code, button.status_code} <= {200, 303, 404}
+    found = {
+        "inbox": inbox.status_code == 200,
+        "inbox link": 'href="/inbox"' in page,
+        "buttons": bool(list_buttons(page)),
+        "button route": button.status_code == 303,
+        "codes": codes.status_code == 200,
+        "codes link on inbox": 'href="/inbox/authenticator"' in inbox.text,
+        "codes link on second step": 'href="/inbox/authenticator"' in second_step.text,
+    }
+    return {name for name, is_exposed in found.items() if is_exposed}
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({}, EVERYTHING),
+        ({"mail": "smtp://mail.alliance.example"}, EVERYTHING),
+        ({"demo": False}, INBOX),
+        ({"demo": False, "mail": "smtp://mail.alliance.example"}, set()),
+        ({"trusted_proxies": 1}, set()),
+        ({"base_url": "http://portal.alliance.example"}, set()),
+    ],
+)
+def test_settings_decide_which_pages_and_links_exist(app, changes, expected):
+    create_account(demo.STAFF_EMAIL)
+    change_settings(app, **changes)
+    assert find_exposed(app, base_url=app.extensions["rensho-settings"].base_url) == expected
+
+
+def test_forwarded_requests_get_nothing(app):
+    create_account(demo.STAFF_EMAIL)
+    exposed = {name: find_exposed(app, headers={name: "127.0.0.1"}) for name in FORWARDING_HEADERS}
+    assert exposed == {name: set() for name in FORWARDING_HEADERS}
+
+
+def test_remote_requests_get_nothing(app):
+    create_account(demo.STAFF_EMAIL)
+    assert find_exposed(app, environ_overrides={"REMOTE_ADDR": "192.0.2.7"}) == set()
+
+
+def test_inbox_explains_that_mail_goes_to_the_server(app):
+    assert "configured mail server" not in app.test_client().get("/inbox").text
+    change_settings(app, mail="smtp://mail.alliance.example")
+    assert "configured mail server" in app.test_client().get("/inbox").text
+
+
+def test_button_needs_a_csrf_token(app):
+    create_account(demo.STAFF_EMAIL)
+    client = app.test_client()
+    assert client.post("/sign-in/demo", data={"user": demo.STAFF_EMAIL}).status_code == 400
+    assert load_session(client) is None
+
+
+def test_only_the_listed_demo_accounts_can_be_used(app):
+    create_account(demo.STAFF_EMAIL, demo_authenticator=False)  # a real user with the same address
+    create_account(demo.OFFICER_EMAIL, password=OWN_PASSWORD)
+    db.run(identity.disable, now(), person_id=create_account(demo.SHOWN[0]))
+    create_account(demo.SHOWN[1])
+    create_account("iris@alliance.example")  # a demo account without a button
+    client = app.test_client()
+    assert list_buttons(client.get("/sign-in").text) == [demo.SHOWN[1]]
+    for email in (*USERS[:3], "iris@alliance.example", "nobody@alliance.example", ""):
+        assert click_button(client, email).status_code == 404, email
+    assert load_session(client) is None
+
+
+def test_no_code_is_issued_for_a_real_authenticator(database):
+    person_id = create_account("real@association.example", demo_authenticator=False)
+    with pytest.raises(NotFound):
+        db.run(identity.issue_demo_code, now(), person_id=person_id)
+
+
+def test_switching_users_quickly_runs_into_no_limit(app):
+    for email in USERS[:2]:
+        create_account(email)
+    client = app.test_client()
+    for email in USERS[:2] * 7:  # more than the codes in one time window and the five free attempts
+        assert click_button(client, email).status_code == 303
+        session = load_session(client)
+        assert session.email == email
+        assert {factor.kind for factor in session.factors} == {FactorKind.password, FactorKind.totp}
+
+
+def test_button_goes_through_the_real_code_check(app, monkeypatch):
+    create_account(demo.STAFF_EMAIL)
+    monkeypatch.setattr(identity, "issue_demo_code", lambda *_args, **_kwargs: "wrong")
+    client = app.test_client()
+    assert click_button(client, demo.STAFF_EMAIL).status_code == 422
+    assert load_session(client) is None
+
+
+@pytest.mark.parametrize(("target", "expected"), [("/account", "/account"), ("//other.example/", "/")])
+def test_button_keeps_the_language_and_a_local_target(app, target, expected):
+    create_account(demo.STAFF_EMAIL)
+    client = app.test_client()
+    assert click_button(client, demo.STAFF_EMAIL, next=target).location == expected
+    assert proof.page(client.get("/account").text).get("lang") == "en"
+
+
+def test_button_restores_a_form_sent_after_the_session_expired(app):
+    create_account(demo.STAFF_EMAIL)
+    client = app.test_client()
+    expired = submit(client, "/account", on="/help", name="Typed Name")
+    assert expired.status_code == 401
+    restored = client.post(
+        "/sign-in/demo", data={**read_form(expired.text, "user"), "user": demo.STAFF_EMAIL}
+    )
+    assert read_form(restored.text, "name")["name"] == "Typed Name"
+
+
+def test_password_is_prefilled_only_after_the_button_and_under_the_guard(app):
+    person_id = create_account(demo.STAFF_EMAIL)
+    create_account(demo.OFFICER_EMAIL)
+    client = app.test_client()
+    click_button(client, demo.STAFF_EMAIL)
+    # With two sessions, the account page has a form that ends the other one after an identity check.
+    ordinary_client = client_for(app, person_id)
+    assert read_form(ordinary_client.get("/account").text, "password")["password"] == ""
+    assert play.PASSWORD in client.get("/account").text
+    assert play.PASSWORD not in client.get("/account", headers={"Via": "1.1 proxy"}).text
+    changed = submit(client, "/account/password", on="/account", old=play.PASSWORD, new=OWN_PASSWORD)
+    assert changed.status_code == 303
+    client_for(app, person_id)
+    assert play.PASSWORD not in client.get("/account").text
+
+
+def test_identity_check_that_needs_a_code_links_to_the_codes(app):
+    create_account(demo.STAFF_EMAIL)
+    client = app.test_client()
+    click_button(client, demo.STAFF_EMAIL)
+    assert 'href="/inbox/authenticator"' in client.get("/account").text
+    assert 'href="/inbox/authenticator"' not in client.get("/account", headers={"Via": "1.1 proxy"}).text
+
+
+def act_as(email: str) -> Act:
+    seats = db.read(
+        lambda session, _act: members.seats_of(session, identity.find_person(session, email).id), now()
+    )
+    return play.acting(seats[0], datetime.now(UTC))
+
+
+def test_newcomer_approves_countersigns_and_issues_without_typing_credentials(app):
+    campaign_id = demo.fill(datetime.now(UTC), app.extensions["rensho-house"])
+    (vote,) = db.read(signoffs.rounds_of_campaign, make_act(Role.case_manager), campaign_id=campaign_id)
+    client = app.test_client()
+    assert list_buttons(client.get("/sign-in").text) == USERS
+
+    def confirm(email: str, path: str, **choices: str) -> None:
+        click_button(client, email)
+        fields = {**read_form(client.get(path).text, "password"), **choices}
+        assert client.post(path, data={**fields, "password": OWN_PASSWORD}).status_code == 422
+        assert client.post(path, data=fields).status_code == 303
+
+    consents = {"text": "y", "mandate": "y", "naming": "public", "listing": "public"}
+    confirm(demo.SHOWN[1], f"/rounds/{vote.id}/sign", decision="approve", **consents)
+    for email in ("aoi@midorinomori.example", "seun@northlight.example"):
+        play.approve(act_as(email), vote.id)
+    db.run(signoffs.close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
+    click_button(client, demo.OFFICER_EMAIL)
+    refusal_form = read_form(client.get(f"/rounds/{vote.id}/countersign").text, "refuse-password")
+    assert refusal_form["refuse-password"] == play.PASSWORD
+    confirm(demo.OFFICER_EMAIL, f"/rounds/{vote.id}/countersign")
+    confirm(demo.STAFF_EMAIL, f"/letters/{vote.letter_id}/issue")
+
+    step_ups = sa.select(db.Base.metadata.tables["proof"].c.factors)
+    recorded = db.read(lambda session, _act: session.scalars(step_ups).all(), now())
+    assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 3
