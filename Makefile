@@ -18,7 +18,7 @@ $(BIN)/python:
 # $(1): a requirements file whose every package is pinned by hash. An environment that uv made has no pip.
 define install
 	@echo "Installing $(1) …"
-	@if command -v uv >/dev/null 2>&1; then uv pip install -q --python $(BIN)/python --require-hashes -r $(1); else \
+	@if command -v uv >/dev/null 2>&1; then uv pip install -q --compile-bytecode --python $(BIN)/python --require-hashes -r $(1); else \
 	  $(BIN)/python -m pip --version >/dev/null 2>&1 || $(BIN)/python -m ensurepip >/dev/null 2>&1 || { echo "Neither uv nor pip is there; on Debian and Ubuntu: apt install python3-venv, then: make clean"; exit 1; }; \
 	  $(BIN)/python -m pip install -q --disable-pip-version-check --require-hashes -r $(1); fi
 endef
@@ -49,9 +49,28 @@ run: install ## start the demo on http://localhost:8000
 .PHONY: install
 install: $(VENV)/.run $(RENSHO) $(CATALOGUES) ## install the pinned packages and the rensho command into .venv
 
+PYTEST = $(BIN)/python -m pytest -q -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder $(if $(SEED),--randomly-seed=$(SEED))
+
+# The verification sandbox cannot write bytecode, so it would compile its modules on every start.
+.PHONY: test-setup
+test-setup: $(VENV)/.dev $(CATALOGUES)
+	@$(BIN)/python -m compileall -q portal migrations
+
 .PHONY: test
-test: $(VENV)/.dev $(CATALOGUES) ## the whole test suite, 20 to 40 minutes on two processors [ARGS="tests/jobs"]
-	@$(BIN)/python -m pytest $(if $(ARGS),$(ARGS),-q -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder)
+test: test-setup ## the tests that need only Python [ARGS="tests/jobs"] [SEED=1]
+	@$(PYTEST) -m 'not integration' $(ARGS)
+
+.PHONY: test-integration
+test-integration: test-setup ## the tests that need a browser, PostgreSQL and other programs [ARGS=…] [SEED=1]
+	@$(PYTEST) -m integration $(ARGS)
+
+.PHONY: coverage
+coverage: test-setup ## branch coverage of make test, then of both tiers
+	@$(BIN)/coverage erase
+	@COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml $(PYTEST) -m 'not integration'
+	@$(BIN)/coverage combine -q && $(BIN)/coverage report --format=total
+	@COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml $(PYTEST) -m integration
+	@$(BIN)/coverage combine -q --append && $(BIN)/coverage report --skip-covered
 
 .PHONY: dist
 dist: $(VENV)/.dev ## build the sdist and the wheel into dist/
@@ -151,7 +170,7 @@ faults: $(VENV)/.dev $(CATALOGUES) ## every statement of every use case fails on
 	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -p no:randomly -p tests.faults.every_use_case --cache-clear -m 'not browser and not slow' $(ARGS)
 
 .PHONY: soak
-soak: $(VENV)/.dev $(CATALOGUES) ## every test, the long campaigns in full: many hours [ARGS="tests/letters"]
+soak: test-setup ## all tests, with the exhaustive walks, fuzzing and fault campaigns: hours [ARGS="tests/letters"]
 	@RENSHO_SOAK=yes $(BIN)/python -m pytest --timeout=3600 $(ARGS)
 
 UPGRADE ?= --upgrade

@@ -28,6 +28,8 @@ def filled(key: Hashable, fill: Callable[[], Made]) -> Made:
     database = db.current()
     with database.read.connect() as connection:
         fresh = not connection.scalar(sa.text("SELECT count(*) FROM log_entry"))
+        # A copy replaces the whole database, so it must not pass one test's migration stamp to another.
+        key = key, sa.inspect(connection).has_table("alembic_version")
     if not fresh:
         return fill()
     found = _KEPT.get((key, database.is_sqlite))

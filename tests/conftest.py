@@ -1,6 +1,5 @@
 """What every test may ask for: a database of either kind, an act, the shared data, a running portal."""
 
-import gc
 import importlib
 import os
 import pkgutil
@@ -11,36 +10,24 @@ import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import cache, partial
-from hashlib import sha256
-from itertools import cycle
 from pathlib import Path
-from typing import Final
 
 import pytest
 import sqlalchemy as sa
-from argon2 import PasswordHasher
-from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import rsa
 from flask import Flask
-from flask.templating import Environment
 from hypothesis import HealthCheck, settings
-from jinja2 import FileSystemBytecodeCache
-from sqlalchemy.util import LRUCache
-from werkzeug.routing import Rule
 from xdist.scheduler import LoadFileScheduling
 
 import portal
 from portal import db
-from portal.identity import passwords
 from portal.kernel.act import Act, Proof, Role, new_id
-from portal.letters import seal
-from portal.letters.seal import Sealer
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
 from tests.needs import POSTGRES, postgres_program
 from tests.network import no_network  # noqa: F401 - autouse: no test reaches a network
-from tests.tiers import SHARED_DATA, SOAK
+from tests.tiers import SHARED_DATA, SOAK, sample_size
+
+pytest_plugins = ["pytester", "tests.speedups"]
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -67,6 +54,7 @@ if QUICK:
 settings.register_profile(
     "default",
     deadline=None,
+    max_examples=sample_size(150),
     derandomize=not SOAK,
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
 )
@@ -78,7 +66,8 @@ LONG = (
     "browser/test_every_page_in_japanese.py",
     "whole/access/test_matrix.py",
     "whole/test_routes.py",
-    "browser/test_lighthouse.py",
+    "deploy/test_wheel.py",
+    "rehearsal/test_rehearsal.py",
 )
 """Files that take minutes: begun first, so that no other processor waits for one of them at the end."""
 
@@ -108,113 +97,6 @@ def import_models() -> None:
     for module in pkgutil.walk_packages(portal.__path__, "portal."):
         if module.name.endswith(".model"):
             importlib.import_module(module.name)
-
-
-@pytest.fixture(scope="session", autouse=True)
-def compiled_templates(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Templates are compiled once in a run, not once for each portal that a test starts (1 s each)."""
-    cache = FileSystemBytecodeCache(str(tmp_path_factory.mktemp("templates")))
-    make = Flask.create_jinja_environment
-
-    def with_cache(app: Flask) -> Environment:
-        environment = make(app)
-        environment.bytecode_cache = cache
-        return environment
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Flask, "create_jinja_environment", with_cache)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def compiled_addresses() -> Iterator[None]:
-    """What builds the address of a route is compiled when it is first used: a test uses few of some hundred."""
-    compile_ = Rule._compile_builder
-
-    def when_used(rule: Rule, append_unknown: bool = True):
-        builder = cache(lambda: compile_(rule, append_unknown))
-        return lambda self, /, **values: builder()(self, **values)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Rule, "_compile_builder", when_used)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """A seal's key is taken out of its file once in a run: its passphrase is slow to use, as it should be.
-
-    Four keys and sixteen seals serve all portals of a run in turn: to make one takes longer than most tests.
-    """
-    opened: dict[tuple[bytes, str], Sealer] = {}
-    make = rsa.generate_private_key
-    keys = cycle(cache(lambda n: make(65537, 3072)) for n in range(4))
-
-    def key_of(exponent: int, size: int) -> rsa.RSAPrivateKey:
-        return next(keys)(0) if size == 3072 else make(exponent, size)
-
-    def load(p12: Path, passphrase: str) -> Sealer:
-        key = p12.read_bytes(), passphrase
-        if key not in opened:
-            opened[key] = seal.load_sealer(p12, passphrase)
-        return replace(opened[key], look=partial(seal._require, p12))  # the first one's folder may be gone
-
-    def self_made(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
-        if not (folder / "seal.p12").exists():
-            kept = seals / f"{next(turns)}-{sha256(passphrase.encode()).hexdigest()}"
-            seal.make_self_made_ca(kept, name, passphrase=passphrase, at=at)
-            for file in kept.iterdir():
-                shutil.copy(file, folder)
-        return folder / "seal.p12"
-
-    seals, turns = tmp_path_factory.mktemp("seals"), cycle(range(16))
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("portal.letters.house.make_self_made_ca", self_made)
-        # pyHanko reads its key anew for each signature, and each time it is proved to be one: 0.2 s
-        read = cache(serialization.load_der_private_key)
-        patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", read)
-        patch.setattr("portal.letters.house.load_sealer", load)
-        patch.setattr(rsa, "generate_private_key", key_of)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def compiled_statements() -> Iterator[None]:
-    """Each test has a database of its own; that SQLAlchemy compiled a statement for one serves all of its kind."""
-    begin, kinds = db.Database.__init__, {}
-
-    def with_what_is_there(self: db.Database, url: str, *limits: db.Limits) -> None:
-        begin(self, url, *limits)
-        name = self.write.name
-        if name not in kinds:
-            with self.write.connect():  # asks the server what it is
-                kinds[name] = self.write.dialect, LRUCache(5_000)
-        for engine in (self.write, self.read):
-            engine.dialect, engine._compiled_cache = kinds[name]
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(db.Database, "__init__", with_what_is_there)
-        yield
-
-
-@pytest.hookimpl(trylast=True)
-def pytest_collection_finish() -> None:
-    """What is there before the first test stays: it is not looked through for garbage again and again."""
-    gc.collect()
-    gc.freeze()
-    gc.set_threshold(50_000, 20, 50)
-
-
-_QUICK: Final = PasswordHasher(time_cost=1, memory_cost=8, parallelism=1)
-
-
-@pytest.fixture(autouse=True)
-def quick_passwords(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """People of tests have passwords that cost nothing to check, but where their cost is what is tested."""
-    if request.path.name in {"test_passwords.py", "test_timing.py"}:
-        passwords._nobody.cache_clear()  # it may be as quick as the tests before
-    else:
-        monkeypatch.setattr("portal.identity.passwords._hasher", _QUICK)
 
 
 @pytest.fixture(autouse=True)

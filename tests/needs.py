@@ -15,6 +15,7 @@ CHROMIUMS = (
     "google-chrome-stable",
 )
 MAC_CHROME = Path("/Applications/Google Chrome.app/Contents/MacOS/Google Chrome")
+POSTGRES_FOLDERS = ("usr/lib/postgresql/*", "opt/homebrew/opt/postgresql*", "usr/local/opt/postgresql*")
 
 
 def chromium() -> str | None:
@@ -29,11 +30,7 @@ def postgres_program(name: str) -> str | None:
     """The path of one of PostgreSQL's programs, which Debian and Homebrew keep off the search path."""
     if found := shutil.which(name):
         return found
-    places = [
-        *sorted(Path("/usr/lib/postgresql").glob(f"*/bin/{name}")),
-        *sorted(Path("/opt/homebrew/opt").glob(f"postgresql*/bin/{name}")),
-        *sorted(Path("/usr/local/opt").glob(f"postgresql*/bin/{name}")),
-    ]
+    places = [path for folder in POSTGRES_FOLDERS for path in sorted(Path("/").glob(f"{folder}/bin/{name}"))]
     return str(places[-1]) if places else None
 
 

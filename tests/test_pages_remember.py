@@ -9,7 +9,7 @@ from portal import db
 from portal.identity.model import Person
 from portal.kernel.act import new_id
 from tests.bench.counted import counting
-from tests.conftest import make_act
+from tests.conftest import ON_POSTGRES, make_act
 from tests.whole.rows import insert
 
 
@@ -57,7 +57,7 @@ def test_a_change_by_any_way_is_on_the_next_page(elsewhere):
 
 
 @pytest.mark.postgres
-@pytest.mark.parametrize("database", ["postgres"], indirect=True)
+@ON_POSTGRES
 def test_a_transaction_that_began_earlier_and_commits_later(elsewhere):
     elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
     add("Cho")

@@ -21,6 +21,11 @@ SHARED_DATA = Path(__file__).resolve().parents[2] / "shared" / "data"
 INTEGRATION_MARKERS = {"integration", "browser", "postgres", "shared"}
 
 
+def sample_size(full: int) -> int:
+    """Return how many random examples to try: *full* in the soak, otherwise a fifth."""
+    return full if SOAK else full // 5
+
+
 def needs_only_python(item: pytest.Item) -> bool:
     return not any(marker.name in {*INTEGRATION_MARKERS, "soak"} for marker in item.iter_markers())
 
@@ -45,6 +50,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     with pytest.MonkeyPatch.context() as patch:
         if needs_only_python(item):
             patch.setenv("PATH", str(Path(sys.prefix) / "bin"))
+            patch.setattr(needs, "POSTGRES_FOLDERS", ())
         return (yield)
 
 

@@ -39,7 +39,7 @@ def doctor() -> None:
         if line not in results:
             click.echo(line)
         results[line] = is_ok
-    for warning in _find_warnings():
+    for warning in _find_warnings(act):
         print_message(say("Warning: %(message)s", message=warning))
     missing = [name for name in ("pdftotext", "pdfsig", "qpdf") if shutil.which(name) is None]
     if missing:
@@ -60,7 +60,11 @@ def _run_checks(act: Act) -> Iterator[tuple[bool, Sentence]]:
     yield from named.check(db.read(lambda session, _act: named.registered(session), act), installation.files)
 
 
-def _find_warnings() -> Iterator[Sentence]:
+def _find_warnings(act: Act) -> Iterator[Sentence]:
     """Yield what the operator should know, but that does not change the exit status."""
+    from portal.rehearsal.demo import check_demo_accounts
+
+    if warning := check_demo_accounts(act):
+        yield warning
     if not READINGS.is_installed():
         yield READINGS.install_hint

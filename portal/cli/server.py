@@ -89,7 +89,7 @@ def up(workers: int) -> None:
         from portal.rehearsal import demo
 
         try:
-            lines = demo.ensure(datetime.now(UTC), load_installation())
+            lines = demo.ensure(datetime.now(UTC), load_installation(), language=get_terminal_language())
         except Refused as error:
             exit_with_error(error)
     stop = threading.Event()

@@ -32,14 +32,18 @@ from portal.web.local_access import is_local_installation
 STAFF_EMAIL: Final = "sakura@alliance.example"
 OFFICER_EMAIL: Final = "makoto@alliance.example"
 SHOWN: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example")
-"""The two member users on the sign-in page: one has signed, one has not."""
+"""A member user who has signed, and one who has not."""
 
 _SIGN_IN_USERS: Final = {
     STAFF_EMAIL: say("Association staff: runs the campaign and issues the letter"),
     OFFICER_EMAIL: say("Association officer: countersigns the letter"),
     SHOWN[0]: say("Member company: has already approved the letter"),
-    SHOWN[1]: say("Member company: has not answered yet"),
+    **dict.fromkeys(
+        (SHOWN[1], "aoi@midorinomori.example", "seun@northlight.example"),
+        say("Member company: has not answered yet"),
+    ),
 }
+"""Everyone a visitor needs to take the letter from the open vote to issue."""
 _ROLES: Final = [Role.signatory, Role.manager, Role.contributor]
 _TOOK_PART: Final = frozenset({"joined", "submitted", "signed", "declined"})
 _GAVE_WORKS: Final = frozenset({"submitted", "signed", "declined"})

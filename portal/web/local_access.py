@@ -31,7 +31,7 @@ def is_demo_available() -> bool:
 def is_inbox_available() -> bool:
     """Return True if this request may read the inbox: in demo mode, or when no mail server is set."""
     settings = _get_settings()
-    return (settings.demo or settings.mail == "inbox") and _is_direct_local_request()
+    return (settings.demo or settings.shows_inbox) and _is_direct_local_request()
 
 
 def _get_settings() -> Settings:

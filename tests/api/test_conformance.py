@@ -6,7 +6,7 @@ from tests.api import conformance
 from tests.conftest import empty_postgres
 from tests.tiers import SOAK
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(3_600)]
+pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(3600)]
 
 
 def test_no_check_fails(request, portal, database, tmp_path):

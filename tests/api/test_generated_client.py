@@ -24,6 +24,8 @@ from portal.signoffs import service as signoffs
 from tests.api import ground
 from tests.whole import afterwards
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def call(portal, tmp_path, monkeypatch):

@@ -21,6 +21,8 @@ from portal.letters.checking import check_file
 from portal.letters.house import open_house
 from tests.backup.conftest import issue, stamp
 
+pytestmark = pytest.mark.postgres
+
 SIGNOFFS = 10_000
 PASSPHRASE = "three words and some more"
 

@@ -31,7 +31,7 @@ def picture() -> bytes:
 def exhibit(sqlite_database, stage_of, house):
     """One with a picture, whose digest stands in JSON only."""
     stage = stage_of()
-    stamp(sqlite_database)  # not before: a stage that was made for another test is copied over all there is
+    stamp(sqlite_database)
     for one in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
         house.files.put(str(one.number).encode())  # as the stage has described it
     return db.run(

@@ -10,7 +10,7 @@ from tests.bench.measuring import Attempts, Row
 from tests.conftest import ROOT
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.skipif(sys.platform != "linux", reason="the benchmark reads /proc")
 @pytest.mark.parametrize("part", table.PARTS)
 def test_a_part_runs_and_its_limits_are_explained(part, tmp_path, monkeypatch):

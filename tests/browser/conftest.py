@@ -12,12 +12,9 @@ from playwright.sync_api import Browser
 
 from tests.browser.scenes import play_scenes
 from tests.browser.site import STATES, site
-from tests.browser.walk import SOAK, Known, Seen, walk
+from tests.browser.walk import Known, Seen, walk
 from tests.needs import NPM_FOLDER, has_npm_packages, npm_packages
 from tests.running import headless
-
-collect_ignore = [] if SOAK else ["test_every_page_in_japanese.py"]
-"""The walk in Japanese takes ten minutes and more: it belongs to the soak."""
 
 
 @pytest.fixture(scope="module")

@@ -13,6 +13,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(900)]
 HEAVIEST = ("board", "sign-off")
 
 
+@pytest.mark.soak
 def test_main_pages_on_a_slow_phone(tmp_path: Path) -> None:
     """At least 98 in each of the three; a page that is below at its first try is tried again, six times in all.
 

@@ -28,6 +28,7 @@ def attested(tmp_path, sqlite_template, monkeypatch):
             yield app, witness
 
 
+@pytest.mark.integration
 def test_the_worker_has_the_log_attested_and_openssl_agrees(attested, tmp_path):
     app, witness = attested
     client = app.test_client()

@@ -176,6 +176,7 @@ def add_message(session, act):
     )  # fmt: skip
 
 
+@pytest.mark.integration
 def test_a_worker_stops_on_sigterm(tmp_path):
     data = tmp_path / "data"
     run_command(data, "init")
@@ -222,6 +223,7 @@ def test_verify_says_genuine_of_what_was_issued_and_altered_of_a_copy_with_a_byt
     assert "NO " in said.stdout
 
 
+@pytest.mark.usefixtures("verify_in_process")
 def test_verify_as_json_for_programs(issued, tmp_path):
     said = run_command(issued, "verify", "--json", letter_in(issued))
     assert said.returncode == 0
@@ -235,6 +237,7 @@ def test_verify_as_json_for_programs(issued, tmp_path):
     assert json.loads(said.stdout)["finding"] == "unknown"
 
 
+@pytest.mark.usefixtures("verify_in_process")
 def test_verify_speaks_japanese_where_the_terminal_does(issued):
     said = run_command(issued, "verify", letter_in(issued), LANG="ja_JP.UTF-8")
     assert said.returncode == 0
@@ -257,6 +260,7 @@ def test_verify_tells_missing_files_and_a_missing_database_apart_from_a_bad_lett
         assert (said.returncode, "nowhere" in said.stderr) == (2, True)
 
 
+@pytest.mark.usefixtures("verify_in_process")
 def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
     given = write_inputs(tmp_path)
     assert rehearse(given)
@@ -296,6 +300,16 @@ def test_doctor_finds_a_sound_installation_sound(issued, tmp_path):
     assert said.returncode == 0, said.stdout + said.stderr
     assert "BAD" not in said.stdout
     assert re.search(r"^ok  The log is whole: \d+ entries\.$", said.stdout, re.MULTILINE)
+
+
+def test_doctor_warns_about_demo_accounts(issued, tmp_path):
+    assert re.search(
+        f"^Warning: These demo accounts .*{demo.STAFF_EMAIL}",
+        run_command(issued, "doctor").stdout,
+        re.MULTILINE,
+    )
+    run_command(tmp_path, "init")
+    assert "Warning" not in run_command(tmp_path, "doctor").stdout
 
 
 def change_a_log_row(data: Path) -> None:
@@ -344,6 +358,7 @@ def test_doctor_finds_a_missing_or_damaged_registered_file(spoiled, how):
 # --- up -------------------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 def test_up_starts_answers_keeps_what_was_done_and_stops_quickly(tmp_path):
     data = tmp_path / "data"
     with running_portal(data, demo=True) as first:
@@ -370,6 +385,14 @@ def test_up_starts_answers_keeps_what_was_done_and_stops_quickly(tmp_path):
     assert after == before
 
 
+def test_up_refuses_to_add_the_demo_to_a_real_installation(tmp_path):
+    run_command(tmp_path, "init", "--admin", "secretary@association.example")
+    result = run_command(tmp_path, "up", RENSHO_DEMO="yes", PORT=str(free_port()))
+    assert result.returncode == 1
+    assert result.stderr.startswith(f"The demo cannot run in {tmp_path}")
+    assert counted(tmp_path)["member"] == 0
+
+
 def counted(data: Path) -> dict[str, int]:
     with sqlite3.connect(f"file:{data / 'rensho.db'}?mode=ro", uri=True) as connection:
         return {
@@ -378,33 +401,9 @@ def counted(data: Path) -> dict[str, int]:
         }
 
 
-def test_up_ends_everything_when_it_is_terminated(tmp_path):
-    """A service manager sends SIGTERM; neither web nor worker may go on without the other."""
-    port = free_port()
-    process = subprocess.Popen(
-        [sys.executable, "-m", "flask", "--app", "wsgi", "portal", "up"], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-        env={**os.environ, "RENSHO_DATA": str(tmp_path / "data"), "PORT": str(port), "RENSHO_DEMO": "no"}, start_new_session=True,
-    )  # fmt: skip
-    try:
-        wait_until(lambda: answers(port))
-        process.send_signal(signal.SIGTERM)
-        process.wait(15)
-        wait_until(lambda: not answers(port), seconds=3)
-    finally:
-        process.kill()
-        process.wait()
-        process.stdout.close()
-
-
-def answers(port: int) -> bool:
-    try:
-        with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=2) as page:
-            return page.status == 200
-    except OSError:
-        return False
-
-
-@pytest.mark.parametrize("somebody", ["silent", "another portal"])
+@pytest.mark.parametrize(
+    "somebody", ["silent", pytest.param("another portal", marks=pytest.mark.integration)]
+)
 def test_up_says_that_the_port_is_taken(tmp_path, somebody):
     if somebody == "silent":
         with socket.socket() as taken:

@@ -167,4 +167,4 @@ def test_disabling_signs_out_and_tells_by_mail(at_the_terminal) -> None:
 
 def test_without_a_database_it_says_what_to_do_first(database, tmp_path) -> None:
     done = small_app(tmp_path).test_cli_runner().invoke(args=["portal", "oidc", "list"])
-    assert (done.exit_code, "portal init" in done.output) == (2, True)
+    assert (done.exit_code, "rensho init" in done.output) == (2, True)

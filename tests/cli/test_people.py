@@ -8,7 +8,8 @@ from portal import db
 from portal.identity import service as identity
 from portal.kernel.act import Role, system_act
 from portal.members import service as members
-from tests.cli.test_cli import in_use, nothing_stays_in_use, typed
+from tests.cli.runner import run_command
+from tests.cli.test_cli import in_use, nothing_stays_in_use
 from tests.signed_in import begin
 
 __all__ = ["nothing_stays_in_use"]
@@ -23,7 +24,7 @@ def now():
 @pytest.mark.asvs("7.4.2", "7.4.5")
 def test_accounts_are_disabled_enabled_and_signed_out(tmp_path):
     data = tmp_path / "data"
-    assert typed(data, "init").exit_code == 0
+    assert run_command(data, "init").returncode == 0
     in_use(data)
     people = {}
     for email in (EMAIL, "boss@alliance.example"):
@@ -43,9 +44,9 @@ def test_accounts_are_disabled_enabled_and_signed_out(tmp_path):
         return db.read(lambda s, a: identity.load_session(s, token, a.at), now()) is not None
 
     def says(*arguments):
-        answer = typed(data, *arguments)
+        answer = run_command(data, *arguments)
         in_use(data)
-        return answer.exit_code, answer.output
+        return answer.returncode, answer.stdout + answer.stderr
 
     tokens = [begin(people[EMAIL].id).token for _ in range(2)]
     assert all(map(is_live, tokens))

@@ -76,7 +76,13 @@ def heeded() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("heeded")
-@pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGTERM, signal.SIGINT])
+@pytest.mark.parametrize(
+    "number",
+    [
+        signal.SIGTERM,
+        *(pytest.param(number, marks=pytest.mark.integration) for number in (signal.SIGHUP, signal.SIGINT)),
+    ],
+)
 def test_nothing_is_left_behind(tmp_path: Path, number: signal.Signals):
     with running_portal(tmp_path / "var") as running:
         assert answers(running.url)

@@ -13,6 +13,8 @@ from tests.paper.reading import tool
 from tests.rehearsal.files import rehearse, write_inputs
 from tests.running import ROOT
 
+pytestmark = pytest.mark.integration
+
 DOC = (ROOT / "docs" / "verifying.md").read_text(encoding="utf-8")
 
 

@@ -22,6 +22,7 @@ def on_the_roll(stage):
     return sorted(stage.member_ids.index(line.member_id) for line in lines)
 
 
+@pytest.mark.integration
 def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(issued):
     stage = issued.stage
     other = {

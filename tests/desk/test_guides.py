@@ -55,6 +55,7 @@ def test_same_input_same_bytes():
     assert guides.make("staff", "ja") == guides.make("staff", "ja")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("guide", "language"), ALL)
 def test_what_a_guide_says_can_be_copied_out_of_it(guide, language):
     """Every paragraph, heading and cell comes back, in Japanese too."""
@@ -73,6 +74,7 @@ def test_what_a_guide_says_can_be_copied_out_of_it(guide, language):
     assert lost == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("guide", "language"), ALL)
 def test_a_guide_is_a_leaflet_and_no_book(guide, language):
     path = guides.FOLDER / guides.file_name(guide, language)

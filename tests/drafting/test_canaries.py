@@ -139,6 +139,7 @@ def looked(planted, client):
     return found
 
 
+@pytest.mark.integration
 def test_who_may_read_it_finds_it(planted):
     """The search can fail."""
     drafts = [one for one in planted.addresses() if "/drafts/" in one or "/revisions/" in one]
@@ -146,6 +147,7 @@ def test_who_may_read_it_finds_it(planted):
     assert set().union(*(canaries(planted.owner.get(one)) for one in drafts)) == ALL - NOTES
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("who", ["other", "stranger", "anonymous"])
 def test_nobody_else_finds_anything(planted, who):
     client = planted.app.test_client() if who == "anonymous" else getattr(planted, who)

@@ -75,6 +75,7 @@ def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, st
     assert "A word." in notes
 
 
+@pytest.mark.integration
 def test_the_redline_on_paper(app: Flask, stage: Stage) -> None:
     stage.publish("One paragraph stands elsewhere.", moved)
     first, second = revisions(stage)

@@ -14,6 +14,7 @@ from portal.drafting.docx_stream import By
 from portal.kernel.errors import Invalid
 from tests.drafting.word_editor import Word, element, part, q, repacked
 from tests.drafting.word_letter import LETTER, after, all_aloud, back, exported, replace
+from tests.tiers import sample_size
 
 AOI, REN = "Aoi Minato", "Ren Aoki"
 MADE = Path(__file__).parent / "word"
@@ -348,7 +349,7 @@ def _make(word, edit):
         word.remove(paragraph, who)
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=sample_size(60), deadline=None)
 @given(st.lists(EDIT, min_size=1, max_size=6))
 def test_accepting_all_gives_the_text_that_word_shows(edits):
     word = Word(FILE)

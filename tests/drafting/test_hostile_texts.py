@@ -149,6 +149,7 @@ def bare(text: str) -> str:
     )
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("1.1.2", "1.2.1", "1.3.5")
 def test_it_is_read_as_the_text_it_is(app: Flask, stage: Stage) -> None:
     document = letter_of(HARMLESS)

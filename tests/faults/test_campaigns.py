@@ -44,6 +44,7 @@ def test_the_count_notices_what_is_gone(tmp_path: Path, sqlite_template: Path) -
     assert found.broken == ("the checkpoint over 3 entries is of another log",)
 
 
+@pytest.mark.soak
 @pytest.mark.skipif(sys.platform != "linux", reason="processes are found in /proc")
 @ON_BOTH
 def test_processes_are_killed(kind: str) -> None:
@@ -55,6 +56,7 @@ def test_processes_are_killed(kind: str) -> None:
     assert found.is_clean, found
 
 
+@pytest.mark.soak
 @pytest.mark.postgres
 @pytest.mark.parametrize("silent", [True, False] if SOAK else [True])
 def test_the_standby_is_lost_and_then_the_primary(silent: bool) -> None:
@@ -66,6 +68,7 @@ def test_the_standby_is_lost_and_then_the_primary(silent: bool) -> None:
     assert outage.away <= failover.LONGEST
 
 
+@pytest.mark.soak
 @ON_BOTH
 def test_the_disk_is_full(kind: str) -> None:
     tool("nginx")
@@ -77,6 +80,7 @@ def test_the_disk_is_full(kind: str) -> None:
     assert found.is_clean, found
 
 
+@pytest.mark.soak
 @pytest.mark.postgres
 def test_cables_are_pulled() -> None:
     tool("nginx")
@@ -105,6 +109,7 @@ class TestWhileNothingBreaks:
     def people(self, running: People) -> People:
         return People(running.topology, running.app, running.coalition)
 
+    @pytest.mark.soak
     def test_many_at_once(self, people: People) -> None:
         """Its figures are of the machine, and printed; that nothing fails and all is kept is tested."""
         measured, work, found = load.sign_offs(people, 30 if SOAK else 2)

@@ -21,7 +21,7 @@ from tests.tiers import SOAK
 
 __all__ = ["stage_of"]
 WANTED = 10_000 if SOAK else 50
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(3_600)]
+pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(3600)]
 
 
 def prepare(place, stage_of):

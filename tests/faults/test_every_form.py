@@ -12,7 +12,7 @@ from tests.faults.failing import failing
 from tests.whole.access import walk
 from tests.whole.access.world import world
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(20_000)]
+pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(20000)]
 NOBODYS = {
     "v1.access_token", "v1.verify", "identity.company_link", "identity.new_address", "identity.passkey", "identity.passkey_options",
     "identity.recovery_text", "identity.remove_app", "identity.reset", "identity.second", "identity.second_factor",

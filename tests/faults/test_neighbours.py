@@ -195,7 +195,9 @@ class Files(Neighbour):
         assert self.store.put(b"new") == digest_bytes(b"new")
 
 
-@pytest.mark.parametrize("neighbour", [Mail, Webhook, TimeStamp, SignIn, Files])
+@pytest.mark.parametrize(
+    "neighbour", [Mail, Webhook, TimeStamp, SignIn, pytest.param(Files, marks=pytest.mark.integration)]
+)
 def test_a_neighbour_on_a_bad_day(neighbour, request, sqlite_database, tmp_path, monkeypatch):
     """Every trouble in turn, then well again, without a restart in between."""
     one = neighbour(request)

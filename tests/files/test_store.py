@@ -30,7 +30,7 @@ def bucket() -> Iterator[str]:
         yield address
 
 
-@pytest.fixture(params=["folder", "bucket"])
+@pytest.fixture(params=["folder", pytest.param("bucket", marks=pytest.mark.integration)])
 def store(request, tmp_path) -> FileStore:
     if request.param == "folder":
         return FileStore(Folder(tmp_path / "a" / "files"))
@@ -151,6 +151,7 @@ def test_a_store_that_does_not_answer_is_no_missing_file():
         assert "Try again" in str(caught.value.sentence)
 
 
+@pytest.mark.integration
 def test_another_key_is_refused(bucket: str):
     place = s3.bucket_at(bucket, secret="not the secret")
     with pytest.raises(OutOfReach) as caught:
@@ -158,6 +159,7 @@ def test_another_key_is_refused(bucket: str):
     assert "not the secret" not in str(caught.value)
 
 
+@pytest.mark.integration
 def test_the_portal_has_its_files_where_the_settings_say(bucket: str, tmp_path):
     """The same names as in the folder, so that files can be copied from one to the other."""
     house = open_test_house(tmp_path, **s3.settings(bucket))

@@ -7,7 +7,7 @@ from tests.fuzz.running import run, told
 from tests.tiers import SOAK
 from tests.whole.access.world import world
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(14_400 if SOAK else 900)]
+pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(14400 if SOAK else 900)]
 ON_POSTGRES = pytest.param("postgres", marks=pytest.mark.postgres)
 
 

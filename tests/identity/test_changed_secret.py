@@ -115,7 +115,7 @@ def test_the_command_puts_the_old_one_aside(tmp_path, monkeypatch, database):
     assert found.secret_also == old
     assert found.secret_key != old
     assert len(found.secret_key) == 64
-    assert "portal secret renew" in done.output
+    assert "rensho secret renew" in done.output
     again = runner.invoke(args=["portal", "secret", "change"])
     assert again.exit_code == 1
     assert SECRET_BEFORE in again.output

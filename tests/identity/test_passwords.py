@@ -1,14 +1,14 @@
 """Which passwords are good enough, and that the hash is what was promised."""
 
-import statistics
-import time
-
+import argon2
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.identity import passwords
 from portal.identity.addresses import address_key, address_problem
+
+pytestmark = pytest.mark.usefixtures("real_password_hashing")
 
 
 @pytest.mark.parametrize(
@@ -78,17 +78,19 @@ def test_the_same_password_from_another_keyboard():
     assert passwords.matches(passwords.hashed("ｆｏｕｒ ginkgo ﾊﾞ leaves é"), "four ginkgo バ leaves é")
 
 
-def test_an_unknown_account_takes_as_long():
-    stored = passwords.hashed("four ginkgo leaves")
-    passwords.warm_up()
+def test_an_unknown_account_costs_the_same_hash(monkeypatch):
+    """The soak measures the resulting response times (test_timing.py)."""
+    stored, verified = passwords.hashed("four ginkgo leaves"), []
+    verify = argon2.PasswordHasher.verify
 
-    def seconds(password_hash):
-        begun = time.perf_counter()
-        passwords.matches(password_hash, "wrong")
-        return time.perf_counter() - begun
+    def record(hasher, password_hash, password):
+        verified.append(argon2.extract_parameters(password_hash))
+        return verify(hasher, password_hash, password)
 
-    known, unknown = zip(*[(seconds(stored), seconds(None)) for _ in range(15)], strict=True)
-    assert abs(statistics.median(known) - statistics.median(unknown)) < 0.02
+    monkeypatch.setattr(argon2.PasswordHasher, "verify", record)
+    assert not passwords.matches(stored, "wrong")
+    assert not passwords.matches(None, "wrong")
+    assert verified == [argon2.extract_parameters(stored)] * 2
 
 
 @pytest.mark.parametrize(

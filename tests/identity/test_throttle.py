@@ -262,6 +262,7 @@ print(through)
 """
 
 
+@pytest.mark.integration
 def test_it_holds_across_processes_and_a_restart(database):
     """Two processes at once have three attempts between them; a third, started afterwards, has none."""
 

@@ -1,7 +1,7 @@
 """Whether an address has an account is not told by how long the answer takes, nor by a byte of it.
 
 Tries of all kinds are interleaved, each from a corner of its own, so that neither a busy machine nor the
-limits of attempts fall on one kind. `make soak` runs 200 of each, as the promise says; the suite fewer.
+limits of attempts fall on one kind. Times are compared only in `make soak`, with 200 tries of each kind.
 """
 
 import re
@@ -18,7 +18,7 @@ from tests.identity.house import Browser, change, person, small_app
 from tests.signed_in import with_an_app
 from tests.tiers import SOAK
 
-TRIES = 200 if SOAK else 30
+TRIES = 200 if SOAK else 1
 MOST = 0.020
 """Seconds between the medians."""
 KNOWN = "aya@mizuki.example"
@@ -79,7 +79,15 @@ def app(database, tmp_path):
     return small_app(tmp_path)
 
 
-@pytest.mark.slow
+@pytest.mark.asvs("6.3.8")
+@pytest.mark.parametrize(("path", "fields"), [("/sign-in", {"password": "a wrong password"}), ("/reset", {})])
+def test_the_response_is_the_same_for_every_address(app, path, fields):
+    _, answers = measured(app, accounts(), path, lambda email: {"email": email, **fields})
+    assert len(answers) == 1
+
+
+@pytest.mark.soak
+@pytest.mark.usefixtures("real_password_hashing")
 @pytest.mark.asvs("6.3.8")
 def test_sign_in_takes_as_long_for_every_address(app):
     cases = accounts()
@@ -90,7 +98,8 @@ def test_sign_in_takes_as_long_for_every_address(app):
     assert shown("Sign-in", medians) < MOST
 
 
-@pytest.mark.slow
+@pytest.mark.soak
+@pytest.mark.usefixtures("real_password_hashing")
 @pytest.mark.asvs("6.3.8")
 def test_reset_takes_as_long_for_every_address(app):
     medians, answers = measured(app, accounts(), "/reset", lambda email: {"email": email})
@@ -98,6 +107,8 @@ def test_reset_takes_as_long_for_every_address(app):
     assert shown("Reset", medians) < MOST
 
 
+@pytest.mark.soak
+@pytest.mark.usefixtures("real_password_hashing")
 def test_without_the_work_for_nobody_the_difference_is_seen(app, monkeypatch):
     """The measurement can fail: where an unknown address costs no hash, it tells."""
     right = passwords.matches

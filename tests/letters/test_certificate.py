@@ -11,6 +11,7 @@ from tests.paper.examples import MEMBERS, full, projection
 from tests.paper.reading import checked, pages_of, squeezed, text_of
 
 
+@pytest.mark.integration
 def test_everything_is_in_it(tmp_path):
     record = full()
     pdf = certificate_pdf(record)
@@ -29,6 +30,7 @@ def test_everything_is_in_it(tmp_path):
     assert record["revision"]["digest"] in read
 
 
+@pytest.mark.integration
 def test_it_says_by_which_way_staff_recorded_an_approval():
     record = full()
     for one, way in zip(
@@ -40,11 +42,13 @@ def test_it_says_by_which_way_staff_recorded_an_approval():
         assert said in read
 
 
+@pytest.mark.integration
 def test_it_says_that_it_stays_with_the_association():
     for page in pages_of(certificate_pdf(full())):
         assert "For the association’s files / 本会保管用" in page
 
 
+@pytest.mark.integration
 def test_rehearsal_is_stamped():
     assert all("予行 / REHEARSAL" in page for page in pages_of(certificate_pdf(full(rehearsal=True))))
 
@@ -87,6 +91,7 @@ def alternatives(pdf):
     return [bytes.fromhex(one.decode()).decode("utf-16-be") for one in found]
 
 
+@pytest.mark.integration
 def test_the_count_in_pictures(tmp_path):
     pdf = certificate_pdf(with_pictures())
     checked(pdf, tmp_path)
@@ -120,6 +125,7 @@ def test_what_was_not_counted_has_no_picture():
     assert len(alternatives(pdf)) == 2
 
 
+@pytest.mark.integration
 def test_a_category_that_no_typeface_has_does_not_stop_the_certificate():
     rows = [{"category": "出版\U0001f600", "approved": 1, "other": 0, "unanswered": 0}]
     pdf = certificate_pdf(with_pictures(categories=rows))
@@ -127,6 +133,7 @@ def test_a_category_that_no_typeface_has_does_not_stop_the_certificate():
     assert any("出版\U0001f600" in text for text in alternatives(pdf))
 
 
+@pytest.mark.integration
 def test_any_number_of_categories_and_years_stays_on_the_pages(tmp_path):
     rows = [{"category": f"category {n}", "approved": n, "other": 1, "unanswered": 0} for n in range(40)]
     found = [{"kind": f"kind {n}", "year": 1900 + n * 9, "works": n + 1} for n in range(16)]

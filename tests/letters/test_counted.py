@@ -3,6 +3,8 @@
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
+import pytest
+
 from portal import db
 from portal.letters import counted, issuing
 from portal.letters import service as letters
@@ -57,6 +59,7 @@ def test_conditions_with_their_parts():
     assert all(set(one["sentence"]) == {"en", "ja"} for one in found)
 
 
+@pytest.mark.integration
 def test_a_correction_during_the_vote_is_on_record_and_on_the_certificate(database, stage_of, tmp_path):
     """Approvals of before name another digest than the letter's: the record says why they count."""
     lite = stage_of()
@@ -76,6 +79,7 @@ def test_a_correction_during_the_vote_is_on_record_and_on_the_certificate(databa
     assert made.before_digest in printed
 
 
+@pytest.mark.integration
 def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stage_of, tmp_path):
     stage = stage_of()
     stage.open()
@@ -94,6 +98,7 @@ def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stag
         assert "counted" not in project(record, edition, [])[0]
 
 
+@pytest.mark.integration
 def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how(
     database, stage_of, tmp_path
 ):

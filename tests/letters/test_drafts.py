@@ -47,6 +47,7 @@ def rows(database):
         ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_every_page_says_in_both_languages_that_it_is_a_draft(lite, house, edition):
     lite.open("2/3")
@@ -65,6 +66,7 @@ def test_every_page_says_in_both_languages_that_it_is_a_draft(lite, house, editi
     assert "/verify" not in whole
 
 
+@pytest.mark.integration
 def test_it_is_the_letter_but_for_number_seal_and_stamp(lite, house):
     """What officers see before they sign is what is issued afterwards, page by page."""
     lite.open("2/3")
@@ -87,6 +89,7 @@ def test_it_is_the_letter_but_for_number_seal_and_stamp(lite, house):
         assert body(old) == body(new)
 
 
+@pytest.mark.integration
 def test_it_follows_the_answers_while_the_vote_runs(lite, house):
     lite.open("unanimity")
     assert "0 members approved this letter" in " ".join(texts(draft(lite, house)))
@@ -151,6 +154,7 @@ def test_officers_learn_before_they_sign_that_the_text_names_who_must_not_be(lit
     draft(lite, house)
 
 
+@pytest.mark.integration
 def test_a_long_one_is_set_by_the_worker(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)

@@ -121,6 +121,7 @@ def test_there_are_five_hundred_of_every_kind():
     assert max(map(len, ALL)) == 10_000
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.hostile
 @pytest.mark.parametrize("place", ["company", "work", "person"])

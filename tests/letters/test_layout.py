@@ -42,6 +42,7 @@ def texts(record):
     yield from (record["commitment"], record["verify_url"], record["revision"]["digest"])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("languages", [("en",), ("ja",), ("en", "ja"), ("ja", "en")])
 def test_everything_approved_is_on_paper_as_it_was_approved(languages, tmp_path):
     record, schedule = sample(languages=languages)
@@ -64,6 +65,7 @@ def without_furniture(text):
     return "\n".join(line for line in lines if not line.endswith("ページ"))
 
 
+@pytest.mark.integration
 def test_every_name_comes_back_on_one_line_in_both_scripts_and_in_order():
     pages = pages_of(letter(), "-layout")
     names = next(page for page in pages if "The members in whose name" in page)
@@ -72,6 +74,7 @@ def test_every_name_comes_back_on_one_line_in_both_scripts_and_in_order():
     assert [line for line in lines if line in expected] == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name", ["株式会社", "髙橋", "山﨑", "𠮷田", "Café", "One <Two> & Sons LLC", "ナイト〈夜〉"]
 )
@@ -79,6 +82,7 @@ def test_characters_that_have_gone_wrong_in_print(name):
     assert name in text_of(letter())
 
 
+@pytest.mark.integration
 def test_every_work_once():
     record, schedule = sample(each=9)
     read = squeezed(text_of(letter_pdf(record, schedule), "-raw"))
@@ -88,6 +92,7 @@ def test_every_work_once():
     assert "Seven Lanterns — 七つの灯籠".replace(" ", "") in read
 
 
+@pytest.mark.integration
 def test_an_unnamed_member_counts_and_appears_nowhere():
     shown, hidden = MEMBERS[:9], MEMBERS[9:]
     rows = table(works([(english, japanese) for japanese, english, _ in shown], 2))
@@ -102,6 +107,7 @@ def test_an_unnamed_member_counts_and_appears_nowhere():
         assert english not in text
 
 
+@pytest.mark.integration
 def test_an_approval_that_staff_recorded_is_printed_as_such(tmp_path):
     record = projection(schedule=table([]))
     plain = letter_pdf(record, table([]))
@@ -127,6 +133,7 @@ def decoded(pdf):
     return b"".join(out)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("named", "total", "said"),
     [
@@ -140,6 +147,7 @@ def test_the_count_in_words(named, total, said):
     assert said in text_of(letter_pdf(record, table([])))
 
 
+@pytest.mark.integration
 def test_demands_stay_with_their_numbers_and_deadlines():
     for fill in range(0, 30, 3):
         record, schedule = sample(languages=("en",))
@@ -154,6 +162,7 @@ def test_demands_stay_with_their_numbers_and_deadlines():
             )
 
 
+@pytest.mark.integration
 def test_no_heading_is_stranded():
     headings = {"Who we are", "What has happened", "The law", "What we ask", "Reservation and talks"}
     for fill in range(0, 60, 2):
@@ -166,6 +175,7 @@ def test_no_heading_is_stranded():
             assert body[-1] != "We therefore ask your company:"
 
 
+@pytest.mark.integration
 def test_each_page_says_which_it_is_of_how_many():
     pages = pages_of(letter())
     for number, page in enumerate(pages, 1):
@@ -174,6 +184,7 @@ def test_each_page_says_which_it_is_of_how_many():
         assert "Addressee edition / 宛先版" in page
 
 
+@pytest.mark.integration
 def test_both_parts_begin_a_page_and_say_which_language_prevails():
     pages = pages_of(letter(languages=("ja", "en")))
     english = next(page for page in pages if "Re:" in page and "Who we are" in page)
@@ -184,6 +195,7 @@ def test_both_parts_begin_a_page_and_say_which_language_prevails():
     assert "prevails" not in text_of(letter(languages=("en",)))
 
 
+@pytest.mark.integration
 def test_a_rehearsal_says_so_on_every_page_and_in_its_metadata():
     pdf = letter(rehearsal=True)
     for page in pages_of(pdf):
@@ -193,6 +205,7 @@ def test_a_rehearsal_says_so_on_every_page_and_in_its_metadata():
     assert "REHEARSAL" not in text_of(letter())
 
 
+@pytest.mark.integration
 def test_the_rehearsals_mark_is_not_mixed_into_the_text():
     plain, stamped = (
         squeezed(text_of(letter(rehearsal=flag, languages=("en",)), "-raw")) for flag in (False, True)
@@ -205,6 +218,7 @@ def test_the_rehearsals_mark_is_not_mixed_into_the_text():
         assert squeezed(paragraph) in stamped
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("seal", "said"),
     [
@@ -260,6 +274,7 @@ def test_another_projection_other_bytes():
 MARKUP = '<b>A</b> & <img src="/etc/passwd"/> {x} %s (\\) ]]>'
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("1.1.2", "1.3.5")
 def test_markup_in_names_and_texts_is_text():
     record, schedule = sample(languages=("en",))
@@ -297,6 +312,7 @@ def test_what_cannot_be_printed_stops_the_letter_with_the_string_named(where, ba
     assert bad in caught.value.text
 
 
+@pytest.mark.integration
 def test_very_long_names_are_wrapped_and_complete():
     long = "株式会社" + "とても長い名称の架空の映像製作委員会" * 12
     record, schedule = sample()
@@ -307,6 +323,7 @@ def test_very_long_names_are_wrapped_and_complete():
     assert squeezed(long) in squeezed(text_of(letter_pdf(record, schedule), "-raw"))
 
 
+@pytest.mark.integration
 def test_little_is_needed():
     """What a record may leave empty, the letter does without."""
     record = projection(languages=("en",), schedule=table([]), exhibits=0)
@@ -364,6 +381,7 @@ def test_real_names_and_titles_come_back(shared_data):
     assert whole > 0.97 * sum(len(row[3:5]) for row in rows)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_a_line_is_read_back_character_by_character_with_its_own_spaces(language):
     """Justification widens no gap so far that a reader takes it for a space."""
@@ -390,6 +408,7 @@ def marked(**changes):
     return record, schedule
 
 
+@pytest.mark.integration
 def test_emphasis_and_footnotes_are_set_and_come_back_in_a_sane_order(tmp_path):
     pdf = letter_pdf(*marked())
     checked(pdf, tmp_path)
@@ -404,6 +423,7 @@ def test_emphasis_and_footnotes_are_set_and_come_back_in_a_sane_order(tmp_path):
     assert "¹ Named overleaf" in japanese  # each language counts for itself
 
 
+@pytest.mark.integration
 def test_on_whose_behalf_stands_at_the_end_of_the_first_section():
     record, schedule = sample()
     record["coalition"] = {

@@ -17,6 +17,7 @@ def in_one_script(count, **more):
     return letter_pdf({**projection(languages=("en",), members=members), **more}, table([]))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("count", "across"), [(12, 1), (37, 2)])
 def test_names_in_one_script_stand_in_one_column_and_many_in_two(count, across):
     text = text_of(in_one_script(count), "-layout")
@@ -47,6 +48,7 @@ def test_layout_4_is_the_document_it_was():
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 def test_the_largest_letter_has_every_member_and_every_work():
     """2,000 members; 100,000 works in the soak."""

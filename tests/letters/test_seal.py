@@ -64,6 +64,7 @@ def test_key_files(tmp_path):
         load_sealer(path, "open")
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(shutil.which("pdfsig") is None, reason="pdfsig is missing; apt install poppler-utils")
 def test_pdfsig_says_valid_and_total(tmp_path):
     data, *_ = sealed_letter()

@@ -21,6 +21,8 @@ from tests.letters.seal_examples import AT, projection_of, stand_in_pdf
 from tests.letters.world import open_test_house
 from tests.needs import softhsm, tool
 
+pytestmark = pytest.mark.integration
+
 PIN = "2468"
 TOKENS = {
     "Seal": ("letters",),

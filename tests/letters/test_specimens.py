@@ -40,6 +40,7 @@ def overfull(pdf):
     return found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", SPECIMENS)
 def test_it_looks_as_it_did(name, tmp_path):
     tool("pdftoppm")

@@ -19,6 +19,8 @@ from tests.needs import jars, tool
 from tests.paper.examples import MEMBERS, projection, sample, table, works
 from tests.tiers import SOAK
 
+pytestmark = pytest.mark.integration
+
 LETTERS = [
     ("addressee", ("en", "ja")), ("public", ("ja",)), ("public", ("en",)),
     *([("public", ("en", "ja")), ("addressee", ("ja",)), ("addressee", ("en",))] if SOAK else []),

@@ -117,6 +117,7 @@ def linked(world: World, who: str) -> None:
     assert through(world, browser, address, who)[:2] == (303, page)
 
 
+@pytest.mark.integration
 def test_it_is_understood(portal: World) -> None:
     from datetime import UTC, datetime
 
@@ -131,6 +132,7 @@ def test_it_is_understood(portal: World) -> None:
     assert asked.metadata.names_itself
 
 
+@pytest.mark.integration
 def test_linking_then_signing_in(portal: World) -> None:
     linked(portal, "mina")
     browser = Browser(portal.app)  # type: ignore[attr-defined]
@@ -139,6 +141,7 @@ def test_linking_then_signing_in(portal: World) -> None:
     assert "aya@mizuki.example" in browser.get("/account")
 
 
+@pytest.mark.integration
 def test_nobody_gets_in_by_an_address(portal: World) -> None:
     """mina@mizuki.example has an account here, and is verified there; without a link that opens nothing."""
     browser = Browser(portal.app)  # type: ignore[attr-defined]
@@ -147,6 +150,7 @@ def test_nobody_gets_in_by_an_address(portal: World) -> None:
     assert counts() == portal.before
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("who", "invited", "reason"),
     [

@@ -37,12 +37,14 @@ def printed(lines, style="serif", language="ja"):
     return sheet.finish()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("style", ["serif", "serif-bold", "sans"])
 @pytest.mark.parametrize("text", HARD)
 def test_text_comes_back(style, text):
     assert text_of(printed([text], style)).split("\n")[0] == text
 
 
+@pytest.mark.integration
 def test_characters_that_share_a_glyph_come_back_as_themselves():
     # K and the Kelvin sign's neighbours: hyphens, spaces and compatibility ideographs share outlines
     lines = ["-‐‑", "塚塚", "⼀一", "ΩΩ", "神神", "µμ"]
@@ -50,6 +52,7 @@ def test_characters_that_share_a_glyph_come_back_as_themselves():
     assert [line for line in text if line.strip()][: len(lines)] == lines
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "order"),
     [
@@ -88,6 +91,7 @@ def test_a_variation_selector_is_kept_and_changes_the_glyph():
     assert plain[0].gid != selected[0].gid
 
 
+@pytest.mark.integration
 def test_a_selector_without_a_form_of_its_own_is_kept_too():
     lines = ["渡\U000e0100辺 渡辺", "渡辺 渡\U000e0100辺"]
     assert text_of(printed(lines)).split("\n")[:2] == lines

@@ -34,6 +34,7 @@ def drawn(data: bytes) -> bytes:
     return sheet.finish()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("mode", ["P", "RGB", "L", "1"])
 def test_a_picture_comes_back_as_it_was(tmp_path: Path, mode: str) -> None:
     data = png(61, 37, mode=mode)

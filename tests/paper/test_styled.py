@@ -3,6 +3,7 @@
 import io
 from itertools import pairwise
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from pyhanko.pdf_utils.reader import PdfFileReader
@@ -71,6 +72,7 @@ def test_a_line_in_two_styles_reads_on_in_the_right_order_whatever_its_direction
     assert "".join(glyph.text for run in block._lines[0][0] for glyph in run.glyphs) == "םלוע םולש"
 
 
+@pytest.mark.integration
 def test_emphasis_leans_in_latin_letters_and_is_dotted_in_japanese():
     runs = emphasis("ja").runs("Abc漢字")
     assert [run.face.name for run in runs] == ["SourceSerif4-Italic", "NotoSerifJP-Regular"]
@@ -117,6 +119,7 @@ def test_a_note_stands_below_its_mark_and_nothing_runs_over_anything(given):
             assert begun[id(below)] == begun[id(below), "mark"] or sum(length for _, length in given) >= 5000
 
 
+@pytest.mark.integration
 def test_the_tree_of_tags_has_the_reference_in_its_paragraph_and_names_each_note(tmp_path):
     blocks = [
         styled(Piece("Words", serif("en")), Piece(superior(n), serif("en"), note(f"Note {n}.", n)), Piece(" go on.", serif("en")), language="en")

@@ -38,6 +38,7 @@ def grouped(groups, each):
     return rows
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("tagged", ["cells", "page"])
 def test_every_row_and_a_head_on_every_page(tagged, tmp_path):
     rows = grouped(7, 23)
@@ -74,6 +75,7 @@ def test_rows_and_what_is_repeated_above_them_stay_above_the_foot():
             assert one.top - used >= FRAME.bottom - 0.1
 
 
+@pytest.mark.integration
 def test_a_continued_group_says_so():
     pages = pages_of(printed(table(grouped(1, 120))), "-layout")
     assert all("(continued)" in page for page in pages[1:])
@@ -86,6 +88,7 @@ def test_an_unprintable_cell_stops_the_table():
     assert caught.value.text == "Title 😀"
 
 
+@pytest.mark.integration
 def test_rows_with_marks_and_right_to_left_are_drawn_too():
     pdf = printed(table([["1", "Ame\u0301lie et מיכאל", "e"]]))
     assert "מיכאל" in "".join(pages_of(pdf)).replace("\u202b", "").replace("\u202c", "")

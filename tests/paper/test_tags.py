@@ -9,6 +9,7 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
+import pytest
 from lxml import etree
 from pyhanko.pdf_utils.reader import PdfFileReader
 
@@ -41,6 +42,7 @@ def document():
     return sheet.finish()
 
 
+@pytest.mark.integration
 def test_qpdf_finds_no_fault(tmp_path):
     checked(document(), tmp_path)
 

@@ -25,7 +25,13 @@ from tests.signed_in import ask_for_proofs, client_for, with_an_app
 from tests.whole import proof
 from tests.whole.small import small_app, submit
 
-USERS = [demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.SHOWN]
+USERS = [
+    demo.STAFF_EMAIL,
+    demo.OFFICER_EMAIL,
+    *demo.SHOWN,
+    "aoi@midorinomori.example",
+    "seun@northlight.example",
+]
 OWN_PASSWORD = "seven herons cross the bridge"
 FORWARDING_HEADERS = [
     "Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP", "Via",
@@ -252,9 +258,8 @@ def test_newcomer_approves_countersigns_and_issues_without_typing_credentials(ap
         assert client.post(path, data=fields).status_code == 303
 
     consents = {"text": "y", "mandate": "y", "naming": "public", "listing": "public"}
-    confirm(demo.SHOWN[1], f"/rounds/{vote.id}/sign", decision="approve", **consents)
-    for email in ("aoi@midorinomori.example", "seun@northlight.example"):
-        play.approve(act_as(email), vote.id)
+    for email in USERS[3:]:
+        confirm(email, f"/rounds/{vote.id}/sign", decision="approve", **consents)
     db.run(signoffs.close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
     click_button(client, demo.OFFICER_EMAIL)
     refusal_form = read_form(client.get(f"/rounds/{vote.id}/countersign").text, "refuse-password")
@@ -264,4 +269,4 @@ def test_newcomer_approves_countersigns_and_issues_without_typing_credentials(ap
 
     step_ups = sa.select(db.Base.metadata.tables["proof"].c.factors)
     recorded = db.read(lambda session, _act: session.scalars(step_ups).all(), now())
-    assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 3
+    assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 5

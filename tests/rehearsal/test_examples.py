@@ -73,6 +73,7 @@ def test_the_committed_letter_is_made_from_the_brief_and_clauses_of_today(law):
     )
 
 
+@pytest.mark.integration
 def test_another_day_makes_another_letter_and_every_page_is_stamped(monkeypatch):
     """The check above would notice; and nobody can take the example for a letter."""
     made = examples.make("eu")

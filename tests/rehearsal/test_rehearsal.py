@@ -4,9 +4,11 @@ import csv
 import io
 import json
 import re
+import shutil
 import subprocess
 import unicodedata
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -30,6 +32,8 @@ from .files import (
     verify_offline,
     write_inputs,
 )
+
+pytestmark = pytest.mark.usefixtures("verify_in_process")
 
 
 def text_of(pdf: Path) -> str:
@@ -71,7 +75,9 @@ def out(done) -> Path:
 
 
 @pytest.fixture
-def given(tmp_path: Path) -> Inputs:
+def given(tmp_path: Path, monkeypatch) -> Inputs:
+    # The secret is the seal's passphrase: with a fixed one, the cached seals serve every rehearsal.
+    monkeypatch.setattr("portal.rehearsal.rehearsal.secrets", SimpleNamespace(token_hex=lambda n: "5e" * n))
     return write_inputs(tmp_path)
 
 
@@ -99,6 +105,7 @@ def test_it_says_phases_counts_and_seconds_without_control_characters_in_a_log(d
     assert "4 of 4 members named, 5 works: This file is a genuine rehearsal." in run.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_everything_says_that_it_is_a_rehearsal(out, edition):
     pages = text_of(out / f"letter.{edition}.pdf").split("\f")[:-1]
@@ -127,6 +134,7 @@ def reason_of(pdf: Path) -> str:
     return seal["/Reason"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_the_members_stand_in_both_scripts_in_the_declared_order(out, edition):
     named = record_of(out, edition)["signatories"]["named"]
@@ -147,6 +155,7 @@ def test_a_work_of_two_stands_once_under_both(out, edition):
     assert joint["owners_en"] == "Takahashi Eizo Inc. | Yoshida Animation Studio"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_the_files_beside_the_letter_are_the_ones_in_it(out, edition):
     pdf = out / f"letter.{edition}.pdf"
@@ -160,6 +169,7 @@ def test_the_files_beside_the_letter_are_the_ones_in_it(out, edition):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_pdfsig_says_valid_and_total(out, edition):
     said = signatures_of(out / f"letter.{edition}.pdf")
@@ -185,8 +195,9 @@ def test_the_public_letter_does_not_pass_with_the_proof_of_another_rehearsal(out
 # --- the input decides ----------------------------------------------------------------------------
 
 
-def test_below_the_quorum_there_is_no_letter_and_the_sentence_says_what_is_missing(given):
-    assert rehearse(given)  # an earlier run, whose letter must not be taken for this one's
+def test_below_the_quorum_there_is_no_letter_and_the_sentence_says_what_is_missing(out, given):
+    # An earlier run, whose letter must not be taken for this one's.
+    shutil.copytree(out, given.out, ignore=shutil.ignore_patterns("notes.txt"))
     run = run_command(given.folder / "var", "rehearse", given.members, given.works, given.out, "--approve", 2)
     assert run.returncode == 1
     assert "The quorum is not reached, so there is no letter. Missing:" in run.stderr
@@ -382,8 +393,8 @@ def test_a_letter_that_fails_our_own_check_is_no_success(given, monkeypatch, cap
     assert "not genuine" in capsys.readouterr().out
 
 
-def test_a_full_disk_leaves_what_was_there(given, monkeypatch):
-    assert rehearse(given)
+def test_a_full_disk_leaves_what_was_there(out, given, monkeypatch):
+    shutil.copytree(out, given.out)
     before = {path: path.read_bytes() for path in given.out.rglob("*") if path.is_file()}
 
     def full(*_args, **_kw):
@@ -499,6 +510,7 @@ def test_the_catalogues_letter_is_signed_in_total_and_stamped_on_every_page(cata
     assert all("REHEARSAL" in page for page in pages)
 
 
+@pytest.mark.soak
 @pytest.mark.shared
 @pytest.mark.parametrize("edition", EDITIONS)
 def test_the_catalogues_letter_is_accepted_and_a_copy_with_one_byte_changed_or_more_is_not(

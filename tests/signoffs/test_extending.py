@@ -129,6 +129,7 @@ def test_the_worker_closes_while_staff_extends(stage):
             assert (view.state, view.deadline, moved, extended) == ("lapsed", DEADLINE, (), [])
 
 
+@pytest.mark.postgres
 def test_without_the_lock_a_round_lapses_with_time_left(stage_of, request, monkeypatch):
     """Taken out, the lock is missed: the vote is over, and everybody was told that there is a week more."""
     request.getfixturevalue("postgres_cluster")

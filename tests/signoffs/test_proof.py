@@ -2,6 +2,7 @@
 
 import json
 from copy import deepcopy
+from types import SimpleNamespace
 
 import pytest
 from flask import Flask
@@ -95,7 +96,7 @@ def test_the_command_line_says_whether_it_is_proved(lite, key, placed, tmp_path)
     me, receipt = placed
     good = document(lite, me, receipt.signoff.id, key)
     app = Flask("portal")
-    app.extensions["rensho-log-key"] = key
+    app.extensions["rensho-house"] = SimpleNamespace(log_key=key)
     file, vkey = tmp_path / "receipt.proof.json", tmp_path / "log.vkey"
     file.write_text(json.dumps(good))
     vkey.write_text(key.vkey + "\n")

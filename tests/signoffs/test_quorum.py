@@ -22,6 +22,7 @@ from portal.signoffs.quorum import (
     rule_sentence,
 )
 from tests.signoffs.brute import brute
+from tests.tiers import sample_size
 
 CATEGORIES = ("animation", "music", "games")
 
@@ -84,14 +85,14 @@ RULES = st.tuples(
 # --- properties -----------------------------------------------------------------------------------
 
 
-@settings(max_examples=1500)
+@settings(max_examples=sample_size(1500))
 @given(RULES, ROLLS)
 def test_equals_the_brute_force_evaluator(rule, case):
     roll, votes = case
     assert evaluate(rule, roll, votes).reached == brute(rule, roll, votes)
 
 
-@settings(max_examples=400)
+@settings(max_examples=sample_size(400))
 @given(RULES, ROLLS, st.randoms(use_true_random=False))
 def test_order_plays_no_part(rule, case, chance):
     roll, votes = case
@@ -102,7 +103,7 @@ def test_order_plays_no_part(rule, case, chance):
     assert (mine.reached, mine.tally) == (theirs.reached, theirs.tally)
 
 
-@settings(max_examples=600)
+@settings(max_examples=sample_size(600))
 @given(RULES, ROLLS, st.data())
 def test_one_more_approval_never_takes_the_quorum_away(rule, case, data):
     roll, votes = case
@@ -113,7 +114,7 @@ def test_one_more_approval_never_takes_the_quorum_away(rule, case, data):
     assert evaluate(rule, roll, more).reached or not evaluate(rule, roll, votes).reached
 
 
-@settings(max_examples=600)
+@settings(max_examples=sample_size(600))
 @given(RULES, ROLLS, st.data())
 def test_a_withdrawal_of_an_approval_never_brings_it_about(rule, case, data):
     roll, votes = case
@@ -126,7 +127,7 @@ def test_a_withdrawal_of_an_approval_never_brings_it_about(rule, case, data):
     assert evaluate(rule, roll, votes).reached or not evaluate(rule, roll, less).reached
 
 
-@settings(max_examples=400)
+@settings(max_examples=sample_size(400))
 @given(RULES, ROLLS)
 def test_what_is_missing_is_said_exactly_when_it_is_not_reached(rule, case):
     verdict = evaluate(rule, *case)
@@ -136,7 +137,7 @@ def test_what_is_missing_is_said_exactly_when_it_is_not_reached(rule, case):
         assert sentence.render("ja")
 
 
-@settings(max_examples=300)
+@settings(max_examples=sample_size(300))
 @given(
     st.tuples(SHARES, st.sampled_from(["at_least", "more_than"]), st.sampled_from(["roll", "answered"])),
     st.sampled_from(["count", "hold"]),

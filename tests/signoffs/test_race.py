@@ -403,6 +403,7 @@ def test_the_last_second_needs_the_lock(database, stage_of, monkeypatch, locked)
 # --- each guard, taken out, is missed ---------------------------------------------------------------
 
 
+@pytest.mark.integration
 def test_without_the_lock_a_withdrawal_slips_past_the_freeze(stage_of, request, monkeypatch):
     """On PostgreSQL the row's lock keeps the count true until the commit; without it both go through."""
     request.getfixturevalue("postgres_cluster")

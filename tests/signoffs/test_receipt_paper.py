@@ -2,6 +2,7 @@
 
 import json
 import re
+from types import SimpleNamespace
 
 import pytest
 from flask import Flask
@@ -49,6 +50,7 @@ def proof(lite, key):
     return json.loads(json.dumps(found))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_all_of_it_is_on_paper(proof, language, tmp_path):
     pdf = receipt_pdf(proof, language)
@@ -71,6 +73,7 @@ def test_all_of_it_is_on_paper(proof, language, tmp_path):
         assert squeezed(one) in read, one
 
 
+@pytest.mark.integration
 def test_it_tells_nothing_of_other_companies(lite, proof):
     """Neither on its pages nor in the file in it, names, ids, people, reasons, digests or numbers."""
     whole = json.dumps(proof, ensure_ascii=False) + "".join(pages_of(receipt_pdf(proof, "en"), "-raw"))
@@ -99,7 +102,7 @@ def test_nothing_in_it_can_be_changed(proof, key):
 
 def test_the_command_takes_the_pdf(proof, key, tmp_path):
     app = Flask("portal")
-    app.extensions["rensho-log-key"] = key
+    app.extensions["rensho-house"] = SimpleNamespace(log_key=key)
     file, pdf = tmp_path / "receipt.pdf", receipt_pdf(proof, "en")
 
     def said(data):

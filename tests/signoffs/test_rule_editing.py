@@ -8,6 +8,7 @@ from portal.signoffs import rule_editing as editing
 from portal.signoffs.quorum import parse_rule
 from portal.signoffs.rule_editing import Part, as_rule, changed, errors, from_rule, preset, read
 from tests.signoffs.test_quorum import RULES
+from tests.tiers import sample_size
 
 
 def fields(part, path="rule"):
@@ -28,7 +29,7 @@ def bare(condition):
     return parts[0] if len(parts) == 1 else {**condition, "of": parts}
 
 
-@settings(max_examples=300)
+@settings(max_examples=sample_size(300))
 @given(RULES)
 def test_every_rule_goes_through_the_form_and_comes_back(rule):
     tree = read(fields(from_rule(rule["condition"])))

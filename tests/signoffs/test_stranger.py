@@ -28,6 +28,8 @@ from tests.audit.changed_proofs import changed_proofs
 from tests.letters.world import open_test_house
 from tests.needs import GO_PATH, go
 
+pytestmark = pytest.mark.integration
+
 SOURCE = Path(__file__).parent / "stranger" / "main.go"
 RESERVED = {"section_id": "law", "text": 'Softer, "please": 「穏やかに」 <&> \\ 𠮷.'}
 

@@ -40,12 +40,13 @@ class ApiClient:
 
 
 class FormParser(HTMLParser):
-    """Collect each POST form's action, input names and default values."""
+    """Collect each POST form's action, field names and default values."""
 
     def __init__(self, page: str) -> None:
         super().__init__()
         self.forms: list[dict[str, Any]] = []
         self.current: dict[str, Any] | None = None
+        self.field = ""
         self.feed(page)
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
@@ -53,10 +54,16 @@ class FormParser(HTMLParser):
         if tag == "form" and (element.get("method") or "").lower() == "post":
             self.current = {"action": element.get("action"), "names": set(), "defaults": {}}
             self.forms.append(self.current)
-        elif tag == "input" and self.current and (name := element.get("name")):
+        elif not self.current:
+            return
+        elif tag in {"input", "select", "textarea", "button"} and (name := element.get("name")):
             self.current["names"].add(name)
-            if element.get("type") not in {"checkbox", "radio", "file", "submit"} or "checked" in element:
+            self.field = name
+            needs_choosing = element.get("type") in {"checkbox", "radio", "file", "submit"}
+            if tag == "input" and (not needs_choosing or "checked" in element):
                 self.current["defaults"].setdefault(name, []).append(element.get("value") or "")
+        elif tag == "option" and ("selected" in element or self.field not in self.current["defaults"]):
+            self.current["defaults"][self.field] = [element.get("value") or ""]
 
     def handle_endtag(self, tag: str) -> None:
         if tag == "form":
@@ -83,9 +90,13 @@ class Browser:
         assert self.response.status_code < 300, f"{path}: {self.response.status} {self.text[:1500]}"
         return self
 
-    def submit_form(self, **fields: Any) -> "Browser":
-        """Submit the first form on the current page that has all of *fields*."""
-        forms = [form for form in FormParser(self.response.text).forms if set(fields) <= form["names"]]
+    def submit_form(self, action: str | None = None, /, **fields: Any) -> "Browser":
+        """Submit the first form on the current page that has all of *fields*, and *action* if given."""
+        forms = [
+            form
+            for form in FormParser(self.response.text).forms
+            if set(fields) <= form["names"] and action in {None, form["action"]}
+        ]
         assert forms, f"no form with {list(fields)}: {self.text[:1500]}"
         action = forms[0]["action"] or self.response.request.full_path
         return self.open_page(action, method="POST", data=forms[0]["defaults"] | fields)

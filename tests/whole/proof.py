@@ -3,9 +3,11 @@
 `page` proofs one; `ProofingClient` proofs whatever HTML a test fetches, whether it asks or not.
 """
 
+import re
 from collections import Counter
 from collections.abc import Iterator
 from functools import lru_cache
+from hashlib import sha256
 from typing import Any
 from xml.etree.ElementTree import Element
 
@@ -91,7 +93,9 @@ def _forms(root: Element) -> Iterator[str]:
     for form in root.iter("form"):
         if form.get("method", "get").lower() != "post":
             continue
-        tokens = [one.get("value") for one in form.iter("input") if one.get("name") == "csrf_token"]
+        tokens = [
+            one.get("value") for one in form.iter("input") if one.get("name", "").endswith("csrf_token")
+        ]
         if len(tokens) != 1 or not tokens[0]:
             yield f"form {form.get('action')!r} has {len(tokens)} CSRF tokens"
         files = [one for one in form.iter("input") if one.get("type") == "file"]
@@ -142,6 +146,18 @@ def links(root: Element) -> list[str]:
     return [one.get("href", "") for one in root.iter("a") if one.get("href")]
 
 
+_VALID_PAGES: set[bytes] = set()
+_RANDOM_VALUE = re.compile(r"[0-9a-f]{32,}|[\w-]{20,}\.[\w-]{6}\.[\w-]{27}", re.ASCII)
+
+
+def _fingerprint(html: str) -> bytes:
+    """Hash a page with its IDs and signed tokens numbered, so that each distinct page is validated once."""
+    numbers: dict[str, int] = {}
+    return sha256(
+        _RANDOM_VALUE.sub(lambda m: f"\0{numbers.setdefault(m[0], len(numbers))}\0", html).encode()
+    ).digest()
+
+
 class ProofingClient(FlaskClient):
     """A test client that proofs every page it gets."""
 
@@ -155,8 +171,9 @@ class ProofingClient(FlaskClient):
             and response.data
             and response.status_code not in {301, 302, 303, 307, 308}
         ):
-            page(
-                response.text,
-                f"{response.request.method} {response.request.full_path.rstrip('?')} → {response.status_code}",
-            )
+            fingerprint = _fingerprint(response.text)
+            if fingerprint not in _VALID_PAGES:
+                request = f"{response.request.method} {response.request.full_path.rstrip('?')}"
+                page(response.text, f"{request} → {response.status_code}")
+                _VALID_PAGES.add(fingerprint)
         return response

@@ -14,6 +14,7 @@ from portal.kernel.sentence import say, text_in
 from portal.members import service as members
 from tests.whole.conftest import Persona, sign_in
 from tests.whole.crawl import Reading, crawl, parameterless
+from tests.whole.test_routes import EVERYBODY
 
 TEMPLATES = Path(__file__).resolve().parents[2] / "templates"
 WITHOUT = {
@@ -66,11 +67,12 @@ def silent(reading: Reading, persona: Persona) -> dict[str, str]:
     }
 
 
-@pytest.mark.parametrize("name", ["anonymous", "staff 1", "member", "other"])
+@pytest.mark.parametrize("name", EVERYBODY)
 def test_every_page_says_what_it_is_for(reading, personas, name: str) -> None:
     assert silent(reading(name), personas[name]) == {}
 
 
+@pytest.mark.integration
 def test_every_page_says_so_in_japanese(app: Flask, personas) -> None:
     client = sign_in(app, personas["member"])
     with client.session_transaction() as cookie:

@@ -101,7 +101,7 @@ def test_every_class_is_styled_and_every_styled_class_is_used() -> None:
     written = "".join(path.read_text("utf-8") for path in TEMPLATES.rglob("*.html"))
     written += "".join(path.read_text("utf-8") for path in (ROOT / "static" / "js").glob("*.js"))
     written += "".join(path.read_text("utf-8") for path in (ROOT / "portal").rglob("*.py"))
-    dead = {name for name in styled if not re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", written)}
+    dead = styled - set(re.findall(r"[\w-]+", written))
     # tones and states, whose names are put together: st-good, note-wait, task-now
     put_together = {
         name for name in dead if re.search(rf"{re.escape(name.rpartition('-')[0])}-\{{\{{", written)

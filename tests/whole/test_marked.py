@@ -29,6 +29,7 @@ def corpus(installation: Installation) -> Corpus:
     return Corpus(installation.database, backend.folder)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", EVERYBODY)
 def test_every_page(app: Flask, corpus: Corpus, personas, name: str) -> None:
     found: dict[str, str] = {}

@@ -14,8 +14,15 @@ from tests.whole.conftest import Installation, sign_in
 from tests.whole.crawl import parameterless
 
 PERSONAS = ("anonymous", "staff", "member", "other")
-EVERYBODY = ("anonymous", "staff 1", "staff 2", "staff 3", "member", "other")
-"""Each of the personas: what reads every page of one has a test, and its time, for each."""
+EVERYBODY = (
+    "anonymous",
+    "staff 1",
+    "member",
+    *(pytest.param(name, marks=pytest.mark.soak) for name in ("staff 2", "staff 3", "other")),
+)
+"""The personas that crawl every page. The access matrix follows every role's links in CI."""
+ONE_STATE = pytest.mark.parametrize("installation", ["after the letter"], indirect=True)
+"""For tests that do not depend on how far the campaign is."""
 HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; "
@@ -85,13 +92,11 @@ def test_a_post_without_a_form_token_is_refused(app: Flask, personas, method: st
 
 
 @pytest.mark.parametrize("name", EVERYBODY)
-def test_every_page_that_needs_no_id(app: Flask, personas, name: str) -> None:
-    for persona in chosen(personas, name):
-        client = sign_in(app, persona)
-        for address in parameterless(app):
-            answer = client.get(address)
-            expected = {200, 401, 404} if address.startswith("/api/v1/") else {200, 303, 403, 404}
-            assert answer.status_code in expected, f"{persona.name} {address} → {answer.status_code}"
+def test_every_page_that_needs_no_id(app: Flask, reading, name: str) -> None:
+    for address in parameterless(app):
+        status = reading(name).answers[address].status_code
+        expected = {200, 401, 404} if address.startswith("/api/v1/") else {200, 303, 403, 404}
+        assert status in expected, f"{name} {address} → {status}"
 
 
 @pytest.mark.parametrize("name", EVERYBODY)
@@ -114,6 +119,7 @@ def test_a_file_has_the_headers_of_a_page(app: Flask, address: str) -> None:
     assert {name: answer.headers.get(name) for name in HEADERS} == HEADERS
 
 
+@ONE_STATE
 @pytest.mark.parametrize("name", PERSONAS)
 @pytest.mark.asvs("3.4.3", "3.4.4", "3.4.5", "3.4.6")
 def test_every_response_has_its_headers(app: Flask, personas, name: str) -> None:
@@ -191,6 +197,7 @@ def test_another_members_ids_are_not_found(
     assert tried > 0
 
 
+@ONE_STATE
 def test_ids_that_are_no_ids(app: Flask, personas) -> None:
     client, wrong = sign_in(app, chosen(personas, "staff")[0]), []
     for rule in routes(app):

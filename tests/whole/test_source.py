@@ -3,6 +3,7 @@
 import ast
 import re
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -23,13 +24,20 @@ WRITES_SQL = {
 """Make statements of the names of tables and columns: for settings of SQLite; to read and fill any table."""
 
 
+@cache
+def list_calls_and_imports(path: Path) -> list[ast.AST]:
+    nodes = ast.walk(ast.parse(path.read_text("utf-8")))
+    return [node for node in nodes if isinstance(node, ast.Call | ast.Import | ast.ImportFrom)]
+
+
 def calls() -> Iterator[tuple[str, ast.Call, str]]:
     """Every call of the program: the file, the call, the name of what is called."""
     for path in FILES:
-        for node in ast.walk(ast.parse(path.read_text("utf-8"))):
+        relative = path.relative_to(ROOT).as_posix()
+        for node in list_calls_and_imports(path):
             if isinstance(node, ast.Call):
                 name = node.func.id if isinstance(node.func, ast.Name) else getattr(node.func, "attr", "")
-                yield path.relative_to(ROOT).as_posix(), node, name
+                yield relative, node, name
 
 
 def _is_made_up(node: ast.AST) -> bool:
@@ -75,7 +83,7 @@ def test_no_command_goes_through_a_shell() -> None:
 
 
 def imports(path: Path) -> Iterator[str]:
-    for node in ast.walk(ast.parse(path.read_text("utf-8"))):
+    for node in list_calls_and_imports(path):
         if isinstance(node, ast.Import):
             yield from (one.name.partition(".")[0] for one in node.names)
         elif isinstance(node, ast.ImportFrom) and node.module:
@@ -151,6 +159,7 @@ def test_no_secret_is_in_the_source() -> None:
         for place in places
         for path in (ROOT / place).rglob("*")
         if path.is_file()
+        and path.suffix not in {".pyc", ".png", ".ttf", ".otf"}
         and (
             path.suffix in {".p12", ".pfx", ".key", ".pem"}
             or any(re.search(one, path.read_text("utf-8", errors="ignore")) for one in SECRETS)

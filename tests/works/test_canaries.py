@@ -232,6 +232,7 @@ def test_the_owner_and_staff_find_what_is_theirs(planted: Planted) -> None:
     assert everything(looked(planted, planted.staff, works_only=True)) == ALL - DRAFT
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("who", ["other", "stranger", "anonymous"])
 def test_nobody_else_finds_anything(planted: Planted, who: str, caplog: pytest.LogCaptureFixture) -> None:
     client = planted.app.test_client() if who == "anonymous" else getattr(planted, who)

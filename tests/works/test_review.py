@@ -27,6 +27,7 @@ from portal.works.comparing import COMPARED, Difference, differences
 from portal.works.forms import RowForm
 from portal.works.identifiers import check
 from portal.works.rows import CoOwner, Kind, Listing, OtherTitle, Right, Role, TitleType, WorkRow
+from tests.tiers import sample_size
 from tests.whole.proof import page, text_of
 from tests.whole.small import seated, small_app, submit
 
@@ -90,7 +91,6 @@ written_rows = st.builds(
 )  # fmt: skip
 
 
-@settings(max_examples=100)
 @given(row=written_rows)
 def test_the_form_gives_back_every_field(app, row):
     with app.test_request_context():
@@ -299,7 +299,7 @@ def test_differences(now, found):
     assert differences(was, Works.of(now)) == tuple(Difference(*one) for one in found)
 
 
-@settings(max_examples=60)
+@settings(max_examples=sample_size(60))
 @given(st.lists(written_rows, max_size=6), st.lists(written_rows, max_size=6))
 def test_differences_make_the_one_list_of_the_other(before, after):
     """Whatever is taken for the same: the changes turn one list into the other, but for its order."""

@@ -25,7 +25,7 @@ from tests.whole.access.walk import Line
 from tests.whole.access.world import MEMBERS_ALONE, PERSONAS, STAFF_ALONE, World, sign_in, world
 from tests.whole.crawl import Alike, local
 
-pytestmark = pytest.mark.timeout(1_800)  # all of it is done by the first test that asks
+pytestmark = [pytest.mark.integration, pytest.mark.timeout(1800)]
 STRANGERS = {"anonymous", "disabled"}
 SEATLESS = {"no seat", "ended seat"}
 EXEMPT = {"session": {"last_seen_at"}, "api_token": {"last_used_at"}}

@@ -1,0 +1,29 @@
+"""The main pages and the style guide meet every browser rule in both languages. The soak checks all pages."""
+
+import pytest
+
+from tests.browser.checks import PageChecks
+from tests.browser.site import site
+from tests.browser.test_some_pages import SAMPLE
+from tests.browser.walk import Seen, walker
+
+pytestmark = pytest.mark.browser
+
+PAGES = (*SAMPLE, ("anonymous", "/styleguide"), ("sakura", "/account"), ("sakura", "/drafts/*/edit"))
+
+
+@pytest.fixture(scope="module")
+def walks(browser, axe_source, tmp_path_factory) -> dict[str, Seen]:
+    walks = {}
+    with site("in the vote", tmp_path_factory.mktemp("main-pages")) as portal:
+        for language in ("en", "ja"):
+            seen = walks[language] = Seen(portal.state)
+            for name, pattern in PAGES:
+                with walker(browser, portal, seen, portal.visitors[name], language, axe_source) as visitor:
+                    visitor.opens(portal.path(pattern))
+            assert seen.statuses == {200}
+    return walks
+
+
+class TestMainPages(PageChecks):
+    min_responses = len(PAGES)

@@ -1,0 +1,190 @@
+"""One whole campaign through HTTP, from an empty installation to a verified letter.
+
+Only the first invitation comes from the command line. Every other step submits a form that the portal served,
+with real passwords, one-time codes and identity checks.
+"""
+
+import io
+import json
+import re
+from datetime import UTC, datetime, timedelta
+from email import message_from_bytes, policy
+
+import pyotp
+import pytest
+from flask import Flask
+
+from portal import db
+from portal.app import create_app
+from portal.config import from_environment
+from portal.drafting import shipped
+from tests.cli.runner import run_command
+from tests.conftest import empty_postgres
+from tests.upgrade.client import Browser
+from tests.whole.proof import ProofingClient, links, page
+
+PASSWORD = "paper boats under the bridge"
+COMPANIES = {
+    "naoko@takahashi-eizo.example": (
+        "Takahashi Eizo Inc.",
+        "髙橋映像株式会社",
+        "タカハシエイゾウ",
+        "霧の灯台守",
+    ),
+    "megumi@yoshida.example": (
+        "Yoshida Animation LLC",
+        "𠮷田アニメーション合同会社",
+        "ヨシダ",
+        "ねこ町郵便局",
+    ),
+}
+APPROVAL = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
+
+
+class User(Browser):
+    """A person with a browser and a mailbox."""
+
+    def __init__(self, app: Flask, email: str) -> None:
+        super().__init__(app)
+        self.app, self.email = app, email
+
+    @property
+    def path(self) -> str:
+        return self.response.request.path
+
+    def follow_link(self, pattern: str) -> "User":
+        """Open the first link on the current page whose target matches *pattern*."""
+        return self.open_page(
+            next(href for href in links(page(self.response.text)) if re.search(pattern, href))
+        )
+
+    def follow_mail(self, prefix: str) -> "User":
+        """Open the newest link starting with *prefix* that was mailed to this user."""
+        run_worker(self.app)
+        files = sorted(self.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"))
+        mails = [message_from_bytes(file.read_bytes(), policy=policy.default) for file in files]
+        text = "\n".join(
+            mail.get_body(("plain",)).get_content() for mail in mails if self.email in mail["To"]
+        )
+        return self.open_page(re.findall(rf"http://localhost:8000({prefix}\S+)", text)[-1])
+
+    def accept_invitation(self) -> "User":
+        self.submit_form(name=self.email.partition("@")[0].title(), password=PASSWORD, answer="accept")
+        secret = re.search(r'<code class="secret">([A-Z2-7-]+)', self.response.text)[1].replace("-", "")
+        return self.submit_form(new_code=pyotp.TOTP(secret).now())
+
+
+def run_worker(app: Flask) -> None:
+    app.extensions["rensho-worker"]().drain()
+
+
+@pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
+def installation(request, tmp_path):
+    """Return the application after ``rensho init --admin``, and the path of that invitation."""
+    env = {"DATABASE_URL": empty_postgres(request, "over_http")} if request.param == "postgres" else {}
+    output = run_command(tmp_path, "init", "--admin", "sakura@alliance.example", **env).stdout
+    app = create_app(from_environment({"RENSHO_DATA": str(tmp_path), **env}))
+    app.testing, app.test_client_class = True, ProofingClient
+    yield app, re.search(r"/invitation/\S+", output)[0]
+    db.current().dispose()
+    db.use(None)
+
+
+def test_a_campaign_from_setup_to_a_verified_letter(installation):
+    app, first_invitation = installation
+    staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
+    officer = set_up_association(staff)
+    signers = [add_member(staff, email) for email in COMPANIES]
+
+    campaign = start_campaign(staff)
+    for signer in signers:
+        submit_works(signer, campaign)
+    vote = open_vote(staff, publish_draft(staff, campaign))
+    for signer in signers:
+        signer.follow_mail("/rounds/").submit_form(**APPROVAL, password=PASSWORD)
+        assert "This is the receipt" in signer.text
+    staff.open_page(vote).submit_form(f"{vote}/close")
+    officer.follow_mail("/rounds/").submit_form(password=PASSWORD)
+    staff.open_page("/").follow_link("/issue$").submit_form(password=PASSWORD)
+
+    issue = signers[0].follow_mail("/issues/").path
+    record = json.loads(signers[0].download_file(f"{issue}/public/record.json"))
+    assert [entry["names"]["en"] for entry in record["signatories"]["named"]] == [
+        names[0] for names in COMPANIES.values()
+    ]
+    schedule = signers[0].download_file(f"{issue}/public/schedule.csv").decode()
+    assert all(title in schedule for *_, title in COMPANIES.values())
+    letter = signers[0].download_file(f"{issue}/public/letter.pdf")
+    verdict = Browser(app).open_page("/verify").submit_form(file=(io.BytesIO(letter), "letter.pdf")).text
+    assert "is genuine" in verdict
+    assert record["reference"] in verdict
+
+
+def set_up_association(staff: User) -> User:
+    """Enter the association and return its officer."""
+    staff.open_page("/association/edit").submit_form(
+        name_en="Fictional Content Alliance",
+        name_ja="架空コンテンツ連合会",
+        code="FCA",
+        address_en="4-1 Sora Building",
+        address_ja="東京都三日月区雲ノ町4-1",
+        contact="secretariat@alliance.example",
+    )
+    officer = User(staff.app, "makoto@alliance.example")
+    staff.open_page("/association/invite").submit_form(
+        email=officer.email, roles="officer", title_en="President", title_ja="代表理事", password=PASSWORD
+    )
+    return officer.follow_mail("/invitation/").accept_invitation()
+
+
+def add_member(staff: User, email: str) -> User:
+    """Enter a company and return its signatory."""
+    name_en, name_ja, reading, _ = COMPANIES[email]
+    staff.open_page("/members/new").submit_form(
+        name_en=name_en, name_ja=name_ja, name_kana=reading, category="animation"
+    )
+    staff.follow_link(r"/members/\w+/invite$").submit_form(
+        email=email,
+        roles=["signatory", "contributor"],
+        title_en="General Counsel",
+        authority="Power of attorney",
+        language="en",
+        password=PASSWORD,
+    )
+    return User(staff.app, email).follow_mail("/invitation/").accept_invitation()
+
+
+def start_campaign(staff: User) -> str:
+    """Create a campaign, ask every member to take part, and return its path."""
+    staff.open_page("/campaigns/new").submit_form(title_en="Fable Video 2", addressee_en="Example Labs, Inc.")
+    campaign = re.match(r"/campaigns/\w+", staff.path)[0]
+    inputs = page(staff.response.text).iter("input")
+    staff.submit_form(members=[box.get("value") for box in inputs if box.get("name") == "members"])
+    return campaign
+
+
+def submit_works(signer: User, campaign: str) -> None:
+    table = f"作品名,種別,発表年\n{COMPANIES[signer.email][3]},映画,2016\n".encode("utf-8-sig")
+    signer.follow_mail("/campaigns/").submit_form(answer="join")
+    signer.open_page(f"{campaign}/works").submit_form(file=(io.BytesIO(table), "works.csv"))
+    signer.submit_form(do="replace")
+    signer.open_page(f"{campaign}/works/submit").submit_form(consent="public")
+    assert "1 work is submitted" in signer.text
+
+
+def publish_draft(staff: User, campaign: str) -> str:
+    """Compose the example letter with its exhibits, publish it, and return the draft's path."""
+    brief = shipped.example("brief.toml", datetime.now(UTC).date())
+    staff.open_page(f"{campaign}/letters/new").submit_form(text=brief)
+    staff.submit_form(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
+    staff.follow_link("/publish$")
+    draft = staff.path.removesuffix("/publish")
+    staff.submit_form(note="First revision.")
+    return draft
+
+
+def open_vote(staff: User, draft: str) -> str:
+    deadline = f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}"
+    staff.open_page(f"{draft}/rounds/new").submit_form(deadline=deadline, check="1").submit_form(open="1")
+    assert "The vote is open" in staff.text
+    return staff.path
