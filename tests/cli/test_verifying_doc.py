@@ -169,7 +169,7 @@ def test_its_commands_run_and_agree(files):
         tool(name)
     blocks = re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
     ours, *others = blocks
-    assert "portal verify --offline" in ours
+    assert "rensho verify --offline" in ours
     said = [shell(block, files) for block in others]
     assert len(said) == 6
     seal, fingerprints, checked, _attachments, schedule, entry = said

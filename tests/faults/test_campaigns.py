@@ -1,6 +1,6 @@
 """The campaigns in short: each keeps what it acknowledged, and its count notices what is gone.
 
-In full they are scripts (docs/deploying.md, "What it withstands"); `make soak` runs them longer here.
+In full they are scripts (docs/testing.md, "Fault campaigns"); `make soak` runs them longer here.
 """
 
 import shutil
