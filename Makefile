@@ -87,7 +87,7 @@ check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contract, templates, tr
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports --no-cache
 	@$(BIN)/djlint templates --lint --quiet
-	@$(BIN)/python -m tests.translations
+	@$(BIN)/python -m tests.devtools.translations
 
 .PHONY: format
 format: $(VENV)/.dev ## put the code into its form
@@ -95,11 +95,11 @@ format: $(VENV)/.dev ## put the code into its form
 
 .PHONY: strings
 strings: $(VENV)/.dev ## collect the texts of the portal into the catalogues, and say which need translating [NEW=fr]
-	@$(BIN)/python -m tests.translations --collect $(NEW)
+	@$(BIN)/python -m tests.devtools.translations --collect $(NEW)
 
 .PHONY: pictures
 pictures: $(VENV)/.dev $(CATALOGUES) ## the pictures in docs/, from a running demonstration
-	@$(BIN)/python -m tests.pictures
+	@$(BIN)/python -m tests.devtools.screenshots
 
 NPM := tests/browser/node_modules/.package-lock.json
 $(NPM): tests/browser/package-lock.json
@@ -107,9 +107,9 @@ $(NPM): tests/browser/package-lock.json
 	@cd tests/browser && npm ci --loglevel=error
 	@touch $@
 
-OIDC := tests/oidc/node_modules/.package-lock.json
-$(OIDC): tests/oidc/package-lock.json
-	@cd tests/oidc && npm ci --loglevel=error --ignore-scripts
+OIDC := tests/identity/sso/node_modules/.package-lock.json
+$(OIDC): tests/identity/sso/package-lock.json
+	@cd tests/identity/sso && npm ci --loglevel=error --ignore-scripts
 	@touch $@
 
 .PHONY: browser-tools
@@ -117,19 +117,19 @@ browser-tools: $(NPM) $(OIDC) ## what the tests of the pages need from npm: axe-
 
 .PHONY: lighthouse
 lighthouse: $(VENV)/.dev $(CATALOGUES) $(NPM) ## the ten main pages as Lighthouse sees them on a slow phone
-	@$(BIN)/python -m tests.lighthouse
+	@$(BIN)/python -m tests.devtools.lighthouse
 
 .PHONY: guides
 guides: $(VENV)/.run ## the printable guides in static/guides, from their texts and the pictures in docs/
-	@$(BIN)/python -m portal.desk.guides
+	@$(BIN)/python -m portal.help.guide_builder
 
 .PHONY: examples
 examples: $(VENV)/.run $(CATALOGUES) ## the example letters in docs/examples, from their briefs and the clause library
-	@$(BIN)/python -m portal.rehearsal.examples
+	@$(BIN)/python -m portal.rehearsal.example_letters
 
 .PHONY: access
 access: $(VENV)/.dev $(CATALOGUES) ## docs/access.md: who may do what, from the policy and the routes
-	@$(BIN)/python -m tests.access
+	@$(BIN)/python -m tests.devtools.access_docs
 
 .PHONY: bench
 bench: $(VENV)/.dev $(CATALOGUES) ## every goal of speed, measured; writes docs/benchmarks.md [ARGS="pages votes"]
@@ -141,11 +141,11 @@ measure-works: $(VENV)/.dev $(CATALOGUES) ## a list of 100,000 works: what each 
 
 .PHONY: identifiers
 identifiers: $(VENV)/.run $(CATALOGUES) ## which slips the check characters of identifiers catch: the table of docs/identifiers.md
-	@$(BIN)/python -m tests.identifiers
+	@$(BIN)/python -m tests.devtools.identifier_report
 
 .PHONY: licences
 licences: $(VENV)/.dev ## docs/licences.md: under which licence each package comes that the portal runs with
-	@$(BIN)/python -m tests.licences
+	@$(BIN)/python -m tests.devtools.licences
 
 $(VENV)/.audit: BIN := $(VENV)/audit/bin
 $(VENV)/.audit: requirements-audit.txt | $(VENV)/bin/python
@@ -163,7 +163,7 @@ audit: $(VENV)/.audit ## known weaknesses in the pinned packages (asks pypi.org)
 ASVS ?= ../shared/data/asvs/asvs-5.0.0-en.csv
 .PHONY: asvs
 asvs: $(VENV)/.dev ## what of OWASP ASVS 5.0, levels 1 and 2, is shown, documented, not applicable or untested [ASVS=…csv]
-	@$(BIN)/python -m tests.asvs "$(ASVS)"
+	@$(BIN)/python -m tests.devtools.asvs "$(ASVS)"
 
 .PHONY: faults
 faults: $(VENV)/.dev $(CATALOGUES) ## every statement of every use case fails once, on both databases: half an hour

@@ -12,7 +12,7 @@ from hatchling.builders.config import BuilderConfig
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 RESOURCE_FOLDERS = ("templates", "static", "migrations")
-"""Folders that a checkout keeps beside the package; `portal.kernel.paths` finds them in either location."""
+"""Folders that a checkout keeps beside the package; `portal.core.paths` finds them in either location."""
 
 
 class ResourceHook(BuildHookInterface[BuilderConfig]):

@@ -8,8 +8,9 @@ import click
 from flask import Flask
 from flask.cli import ScriptInfo
 
-from portal import __version__, cli, cli_api, cli_auditor, cli_backup, cli_keys, cli_oidc  # noqa: F401 - they register commands
-from portal.kernel.paths import get_default_data_dir
+from portal import __version__, cli  # noqa: F401 - they register commands
+from portal.cli import api, auditor, backup, keys, sso  # noqa: F401 - they register commands
+from portal.core.paths import get_default_data_dir
 
 
 def _load_app() -> Flask:

@@ -22,34 +22,34 @@ from whitenoise import WhiteNoise
 
 from portal import config, db
 from portal.audit.log import Inconsistent
-from portal.audit.note import NoteError
+from portal.audit.signed_note import NoteError
 from portal.config import Settings
-from portal.desk.forgetting import read_retention_period
-from portal.drafting.exhibiting import described
-from portal.kernel.act import STRONG_ROLES, Act, FactorKind, Permission, Proof, system_act
-from portal.kernel.errors import Forbidden, NotFound
-from portal.kernel.extras import MissingExtraError
-from portal.kernel.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
-from portal.kernel.sentence import say
-from portal.letters.house import House, open_house
-from portal.letters.seal import BadSealKey
+from portal.core.actor import STRONG_ROLES, Act, FactorKind, Permission, Proof, system_act
+from portal.core.errors import Forbidden, NotFound
+from portal.core.extras import MissingExtraError
+from portal.core.i18n.messages import say
+from portal.core.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
+from portal.drafting.composition.missing_exhibits import described
+from portal.letters.installation import House, open_house
+from portal.letters.seal.signer import BadSealKey
 from portal.members import service as members
-from portal.members.doors import Doors
+from portal.members.invitations.sso_adapter import Doors
 from portal.notifications import delivery, mailer
-from portal.operations import web as operations
-from portal.operations.watching import Watched, note_route
-from portal.signoffs.readiness import SealFacts
-from portal.signoffs.witnessing import checkpoint_for
-from portal.web import requests, responses, shell
+from portal.ops.monitoring import views
+from portal.ops.monitoring.middleware import Watched, note_route
+from portal.privacy.purge import read_retention_period
+from portal.signoffs.receipts.checkpoint import checkpoint_for
+from portal.signoffs.rounds.readiness import SealFacts
+from portal.web import access, layout, responses
 from portal.web.cookies import SessionCookie
-from portal.web.sent import SentRequest
-from portal.web.shell import Item
-from portal.web.templating import Templates
+from portal.web.form_parser import SentRequest
+from portal.web.jinja.environment import Templates
+from portal.web.layout import Item
 from portal.worker import make_worker, make_workers
 
 ROOMS = (
     "identity",
-    "errands",
+    "tasks",
     "members",
     "notifications",
     "audit",
@@ -60,9 +60,9 @@ ROOMS = (
     "signoffs",
     "letters",
     "correspondence",
-    "desk",
+    "dashboard",
 )
-MODELS = (*(room for room in ROOMS if room != "desk"), "jobs", "api")
+MODELS = (*(room for room in ROOMS if room != "dashboard"), "jobs", "api")
 
 NAVIGATION = [
     Item(_l("Home"), "desk.home", Permission.desk_open),
@@ -77,7 +77,7 @@ MEBIBYTE = 1 << 20
 def load_models() -> None:
     """Load every room's tables, so that ``Base.metadata`` is whole."""
     for room in MODELS:
-        importlib.import_module(f"portal.{room}.model")
+        importlib.import_module(f"portal.{room}.models")
 
 
 def _configure(app: Flask, settings: Settings) -> None:
@@ -99,20 +99,20 @@ def _configure(app: Flask, settings: Settings) -> None:
         SEND_FILE_MAX_AGE_DEFAULT=31_536_000,
         TEMPLATES_AUTO_RELOAD=False,
     )
-    app.jinja_options = {"finalize": shell.finalize, "trim_blocks": True, "lstrip_blocks": True}
+    app.jinja_options = {"finalize": layout.finalize, "trim_blocks": True, "lstrip_blocks": True}
 
 
-def _load_signed_in(token: str) -> requests.SignedIn | None:
+def _load_signed_in(token: str) -> access.SignedIn | None:
     """The person behind a session's token, with the seat acted from; None sends to sign-in."""
     from portal.identity import service as identity
 
-    def load(session: Any, act: Any) -> requests.SignedIn | None:
-        view = identity.load_session(session, token, act.at, touch=not requests.is_by_itself())
+    def load(session: Any, act: Any) -> access.SignedIn | None:
+        view = identity.load_session(session, token, act.at, touch=not access.is_by_itself())
         if view is None:
             return None
         seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
         association = None if view.is_strong else members.find_association(session, act)
-        return requests.SignedIn(
+        return access.SignedIn(
             token=token,
             session_id=view.id,
             person_id=view.person_id,
@@ -182,33 +182,33 @@ def create_app(settings: Settings | None = None) -> Flask:
             )
         )
     responses.init(app)
-    for first in (note_route, requests.read_head_as_get, requests.refuse_nonsense):
+    for first in (note_route, access.read_head_as_get, access.refuse_nonsense):
         app.before_request(first)
     CSRFProtect(app)
     login = LoginManager(app)
     login.session_protection = None  # the session table decides
     login.user_loader(_load_signed_in)
-    app.before_request(requests.check_access)
-    shell.init(app, settings)
-    shell.NAVIGATION[:] = NAVIGATION
+    app.before_request(access.check_access)
+    layout.init(app, settings)
+    layout.NAVIGATION[:] = NAVIGATION
     app.context_processor(_association)
     for module in (
-        "portal.desk.privacy_pages",
-        "portal.identity.oidc_web",
-        "portal.members.provider_views",
-        "portal.cli_api",
-        "portal.cli_oidc",
-        "portal.cli_backup",
-        "portal.cli_auditor",
-        "portal.cli_keys",
+        "portal.privacy.views",
+        "portal.identity.views.sso",
+        "portal.members.views.sso",
+        "portal.cli.api",
+        "portal.cli.sso",
+        "portal.cli.backup",
+        "portal.cli.auditor",
+        "portal.cli.keys",
     ):
         importlib.import_module(module)  # adds pages to its room's, and commands
     for room in ROOMS:
-        app.register_blueprint(importlib.import_module(f"portal.{room}.web").bp)
-    for module in ("portal.desk.help", "portal.api.web", "portal.api.serving", "portal.rehearsal.web"):
+        app.register_blueprint(importlib.import_module(f"portal.{room}.views").bp)
+    for module in ("portal.help.views", "portal.api.views", "portal.api.routes", "portal.rehearsal.views"):
         app.register_blueprint(importlib.import_module(module).bp)
-    measures = operations.measured(settings)
-    operations.init(app, house, measures)
+    measures = views.measured(settings)
+    views.init(app, house, measures)
     app.extensions["rensho-worker"] = partial(make_worker, house)
     app.extensions["rensho-workers"] = partial(make_workers, house)
     app.extensions["rensho-make-worker"] = make_worker
@@ -387,6 +387,6 @@ def _token_state(token: str) -> str:
 
 def _sees(act: Act, parts: Mapping[str, Any]) -> bool:
     """Whether the act could look at everything that an address names."""
-    from portal.desk import sight
+    from portal.dashboard import visibility
 
-    return db.read(sight.sees, act, parts=parts)
+    return db.read(visibility.sees, act, parts=parts)

@@ -14,7 +14,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from zoneinfo import ZoneInfo
 
-from portal.kernel.paths import PACKAGE_DIR, get_default_data_dir
+from portal.core.paths import PACKAGE_DIR, get_default_data_dir
 
 ROOT = PACKAGE_DIR.parent
 MEMORY = Path("/dev/shm")  # noqa: S108 - what is made in it is for us alone, which is checked
@@ -108,12 +108,17 @@ class Settings:
         return self.hosts == LOOPBACK
 
     @property
+    def is_local_without_proxy(self) -> bool:
+        """Whether the base URL is a loopback address and no proxy is trusted."""
+        return self.local and not self.trusted_proxies
+
+    @property
     def shows_inbox(self) -> bool:
         """Whether a page may show the mail: it is kept as files, and only this machine reaches the portal.
 
         Never behind a proxy: then every caller looks as if it came from this machine.
         """
-        return self.mail == "inbox" and self.hosts == LOOPBACK and not self.trusted_proxies
+        return self.mail == "inbox" and self.is_local_without_proxy
 
     @property
     def keys_dir(self) -> Path:

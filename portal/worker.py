@@ -10,13 +10,13 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import attesting
-from portal.desk.forgetting import read_retention_period
+from portal.audit import attestation
+from portal.core.actor import Act
 from portal.jobs.worker import Due, Handler, Periodic, Worker
-from portal.kernel.act import Act
-from portal.letters.house import House
+from portal.letters.installation import House
 from portal.members import service as members
 from portal.notifications import delivery
+from portal.privacy.purge import read_retention_period
 
 
 def make_worker(house: House) -> Worker:
@@ -46,15 +46,15 @@ _ENDLESS = frozenset({"letters.seal", "letters.archive"})  # a letter that has i
 
 
 def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
-    from portal.api import calling
+    from portal.api.webhooks import delivery
     from portal.audit import log
-    from portal.errands import service as errands
     from portal.identity import service as identity
-    from portal.letters import issuing
-    from portal.signoffs import rounds
+    from portal.letters.issuance import service as issuance
+    from portal.signoffs.rounds import closing
+    from portal.tasks import service as tasks
 
     def seal(act: Act, payload: Mapping[str, Any]) -> None:
-        issuing.seal(act, issue_id=payload["issue_id"], house=house)
+        issuance.seal(act, issue_id=payload["issue_id"], house=house)
 
     def checkpoint(act: Act, _payload: Mapping[str, Any]) -> None:
         db.run(log.sign_checkpoint, act, key=house.log_key)
@@ -64,26 +64,26 @@ def _prompt_work(house: House) -> tuple[dict[str, Handler], list[Periodic]]:
         return signed is None or signed.size != log.size(session)
 
     def close_rounds(act: Act, _payload: Mapping[str, Any]) -> None:
-        rounds.close_due_rounds(act)
+        closing.close_due_rounds(act)
 
     def warn_of_ends(act: Act, _payload: Mapping[str, Any]) -> None:
         db.run(members.warn, act)
 
     def queue_webhooks(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(calling.queue_calls, act)
+        db.run(delivery.queue_calls, act)
 
     second = timedelta(seconds=1)
     handlers: dict[str, Handler] = {
         "letters.seal": seal,
-        errands.TELL: errands.teller(),
+        tasks.TELL: tasks.teller(),
         identity.RESET_JOB: identity.mail_link,
     }
     return handlers, [
         Periodic("audit.checkpoint", second, checkpoint, partial(db.read, unsigned)),
-        Periodic("api.webhooks", 2 * second, queue_webhooks, partial(db.read, calling.is_behind)),
+        Periodic("api.webhooks", 2 * second, queue_webhooks, partial(db.read, delivery.is_behind)),
         Periodic("members.warn", timedelta(hours=1), warn_of_ends, partial(db.read, members.is_ending)),
         Periodic(
-            "signoffs.close", 30 * second, close_rounds, lambda act: bool(db.read(rounds.due_rounds, act))
+            "signoffs.close", 30 * second, close_rounds, lambda act: bool(db.read(closing.due_rounds, act))
         ),
     ]
 
@@ -97,87 +97,92 @@ def _mail() -> Periodic:
 
 
 def _webhook_work(house: House) -> dict[str, Handler]:
-    from portal.api import calling
+    from portal.api.webhooks import delivery
 
-    return {calling.JOB: calling.deliverer(house.settings.secrets)}
+    return {delivery.JOB: delivery.deliverer(house.settings.secrets)}
 
 
 def _long_work(house: House) -> dict[str, Handler]:
-    from portal.api import exporting
-    from portal.correspondence import casefile
-    from portal.desk import tables
-    from portal.errands import service as errands
-    from portal.letters import archiving, bundling, drafts, embargo
-    from portal.works import background as works
-    from portal.works import changes, exports
+    from portal.api import exports as api_exports
+    from portal.correspondence.escalation import case_file
+    from portal.dashboard import exports as dashboard_exports
+    from portal.letters import embargo
+    from portal.letters.bundles import tasks as bundle_tasks
+    from portal.letters.issuance import archive as issuance_archive
+    from portal.letters.issuance import preview
+    from portal.tasks import service as tasks
+    from portal.works import exports
     from portal.works import service as lists
+    from portal.works import tasks as works_tasks
+    from portal.works.submissions import changes
 
     def archive(act: Act, payload: Mapping[str, Any]) -> None:
-        archiving.archive(act, issue_id=payload["issue_id"], number=payload["number"], house=house)
+        issuance_archive.archive(act, issue_id=payload["issue_id"], number=payload["number"], house=house)
 
     return {
-        archiving.ARCHIVE: archive,
+        issuance_archive.ARCHIVE: archive,
         embargo.PUBLISH: embargo.publisher,
         lists.INDEX: lists.indexer,
         lists.TELL: lists.tell_of_claims,
-        errands.DO: errands.doer(
+        tasks.DO: tasks.doer(
             {
-                works.READ: works.reader(house.passing),
-                works.CONFIRM: works.confirm,
-                works.SUBMIT: works.submit,
-                works.LOOK: works.look,
-                works.REMARKS: works.remarker(house.passing),
+                works_tasks.READ: works_tasks.reader(house.passing),
+                works_tasks.CONFIRM: works_tasks.confirm,
+                works_tasks.SUBMIT: works_tasks.submit,
+                works_tasks.LOOK: works_tasks.look,
+                works_tasks.REMARKS: works_tasks.remarker(house.passing),
                 exports.EXPORT: exports.exporter(house.passing),
                 changes.CHANGES: changes.writer(house.passing),
-                bundling.BUNDLE: bundling.bundler(house),
-                casefile.CASE_FILE: casefile.filer(house),
-                drafts.DRAFT: drafts.drafter(house),
-                exporting.EXPORT: exporting.exporter(house),
-                tables.TABLES: tables.tabler(house.passing),
+                bundle_tasks.BUNDLE: bundle_tasks.bundler(house),
+                case_file.CASE_FILE: case_file.filer(house),
+                preview.DRAFT: preview.drafter(house),
+                api_exports.EXPORT: api_exports.exporter(house),
+                dashboard_exports.TABLES: dashboard_exports.tabler(house.passing),
             }
         ),
     }
 
 
 def _unhurried(house: House) -> list[Periodic]:
-    from portal.api import repeating, tokens
+    from portal.api.auth import tokens
+    from portal.api.rest import idempotency
 
     def revoke_tokens(act: Act, _payload: Mapping[str, Any]) -> None:
         db.run(tokens.revoke_forfeited, act)
 
     def forget_answers(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(repeating.sweep, act)
+        db.run(idempotency.sweep, act)
 
     def attest(act: Act, _payload: Mapping[str, Any]) -> None:
-        attesting.attest(act, house.attesters)
+        attestation.attest(act, house.attesters)
 
     def is_owed(act: Act) -> bool:
-        return bool(db.read(attesting.owed, act, parties=house.attesters))
+        return bool(db.read(attestation.owed, act, parties=house.attesters))
 
     return [
         # Before the events of accounts are swept, which it reads.
         Periodic("api.revoke", timedelta(hours=1), revoke_tokens, partial(db.read, tokens.has_forfeited)),
         *_sweeping(house),
         Periodic("audit.attest", timedelta(hours=1), attest, is_owed),
-        Periodic("api.sweep", timedelta(hours=1), forget_answers, partial(db.read, repeating.is_past)),
+        Periodic("api.sweep", timedelta(hours=1), forget_answers, partial(db.read, idempotency.is_past)),
     ]
 
 
 def _sweeping(house: House) -> list[Periodic]:
-    from portal.backup.named import named
-    from portal.backup.owning import may_sweep
-    from portal.desk import forgetting
-    from portal.drafting.waiting import Waiting
-    from portal.errands import service as errands
-    from portal.signoffs import reminding
+    from portal.drafting.docx.staging import Waiting
+    from portal.ops.backup.file_refs import named
+    from portal.ops.backup.ownership import may_sweep
+    from portal.privacy import purge
+    from portal.signoffs.rounds import reminders
+    from portal.tasks import service as tasks
     from portal.works import service as works
 
     def sweep(act: Act, _payload: Mapping[str, Any]) -> None:
-        errands.sweep(act, house.passing, kept=read_retention_period("files"))
+        tasks.sweep(act, house.passing, kept=read_retention_period("files"))
         db.run(works.sweep, act)
 
     def forget(act: Act, _payload: Mapping[str, Any]) -> None:
-        db.run(forgetting.forget, act)
+        db.run(purge.forget, act)
 
     def remind(act: Act, _payload: Mapping[str, Any]) -> bool:
         return members.remind_due(act) > 0
@@ -189,10 +194,10 @@ def _sweeping(house: House) -> list[Periodic]:
         word_files.sweep(act)
 
     def remind_of_votes(act: Act, _payload: Mapping[str, Any]) -> bool:
-        return reminding.remind_due(act) > 0
+        return reminders.remind_due(act) > 0
 
     def is_vote_due(act: Act) -> bool:
-        return bool(db.read(reminding.due_reminders, act))
+        return bool(db.read(reminders.due_reminders, act))
 
     def sweep_files(act: Act, _payload: Mapping[str, Any]) -> None:
         if not may_sweep(act, house=house):
@@ -208,9 +213,9 @@ def _sweeping(house: House) -> list[Periodic]:
             "errands.sweep",
             hour,
             sweep,
-            lambda act: db.read(errands.is_past, act, kept=read_retention_period("files")),
+            lambda act: db.read(tasks.is_past, act, kept=read_retention_period("files")),
         ),
-        Periodic("desk.forget", hour, forget, partial(db.read, forgetting.is_due)),
+        Periodic("desk.forget", hour, forget, partial(db.read, purge.is_due)),
         Periodic("members.remind", timedelta(minutes=10), remind, is_due),
         Periodic("signoffs.remind", timedelta(minutes=10), remind_of_votes, is_vote_due),
     ]

@@ -20,16 +20,16 @@ from xdist.scheduler import LoadFileScheduling
 
 import portal
 from portal import db
-from portal.kernel.act import Act, Proof, Role, new_id
+from portal.config import ROOT
+from portal.core.actor import Act, Proof, Role, new_id
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
-from tests.needs import POSTGRES, postgres_program
-from tests.network import no_network  # noqa: F401 - autouse: no test reaches a network
-from tests.tiers import SHARED_DATA, SOAK, sample_size
+from tests.support.network import no_network  # noqa: F401 - autouse: no test reaches a network
+from tests.support.programs import POSTGRES, postgres_program
+from tests.support.tiers import SHARED_DATA, SOAK, sample_size
 
-pytest_plugins = ["pytester", "tests.speedups"]
+pytest_plugins = ["pytester", "tests.support.speedups"]
 
-ROOT = Path(__file__).resolve().parent.parent
 
 _ROOM = 6 << 30
 
@@ -64,10 +64,10 @@ settings.load_profile("default")
 LONG = (
     "browser/test_every_page.py",
     "browser/test_every_page_in_japanese.py",
-    "whole/access/test_matrix.py",
-    "whole/test_routes.py",
+    "application/access/test_matrix.py",
+    "application/test_routes.py",
     "deploy/test_wheel.py",
-    "rehearsal/test_rehearsal.py",
+    "rehearsal/test_runner.py",
 )
 """Files that take minutes: begun first, so that no other processor waits for one of them at the end."""
 
@@ -84,7 +84,7 @@ class _ByFile(LoadFileScheduling):
 
     def _split_scope(self, nodeid: str) -> str:
         file = super()._split_scope(nodeid)
-        return "tests/whole" if file.startswith("tests/whole/test_") else file
+        return "tests/application" if file.startswith("tests/application/test_") else file
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -95,7 +95,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log) -> LoadFileSchedulin
 def import_models() -> None:
     """Load every room's tables, so that ``Base.metadata`` is whole."""
     for module in pkgutil.walk_packages(portal.__path__, "portal."):
-        if module.name.endswith(".model"):
+        if module.name.endswith(".models"):
             importlib.import_module(module.name)
 
 
@@ -260,7 +260,7 @@ ON_POSTGRES = pytest.mark.parametrize(
 @pytest.fixture
 def app(tmp_path: Path, database: db.Database) -> Iterator[Flask]:
     """The portal on a fresh database of each kind in turn."""
-    from tests.whole.small import small_app
+    from tests.application.small_app import small_app
 
     with small_app(tmp_path, database) as made:
         yield made

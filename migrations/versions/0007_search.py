@@ -6,8 +6,8 @@ import sqlalchemy as sa
 from alembic import op
 
 from portal.db import Json
-from portal.kernel import folding
-from portal.works import grams
+from portal.core import normalization
+from portal.works.search import bigram_index
 
 revision = "0007"
 down_revision = "0006"
@@ -82,7 +82,7 @@ def upgrade() -> None:
     )
     op.create_index(op.f("ix_works_gram_submission_id"), "works_gram", ["submission_id"])
     _comments(NOW)
-    _fill(folding.stored, identifiers=True)
+    _fill(normalization.stored, identifiers=True)
     _index()
 
 
@@ -190,7 +190,7 @@ def _index() -> None:
     latest = {(row.campaign_id, row.member_id): row.id for row in rows}
     for row in rows:
         works = connection.execute(sa.select(work).where(work.c.submission_id == row.id)).all()
-        texts = [(one.number, folding.stored(_texts(one, True))) for one in works]
+        texts = [(one.number, normalization.stored(_texts(one, True))) for one in works]
         if texts:
             connection.execute(
                 text.insert(), [{"submission_id": row.id, "number": n, "text": kept} for n, kept in texts]
@@ -198,5 +198,5 @@ def _index() -> None:
         if texts and row.id in latest.values():
             connection.execute(
                 gram.insert(),
-                [{"gram": g, "submission_id": row.id, "numbers": bits} for g, bits in grams.index(texts)],
+                [{"gram": g, "submission_id": row.id, "numbers": bits} for g, bits in bigram_index.index(texts)],
             )

@@ -11,10 +11,10 @@ import sqlalchemy as sa
 from alembic import op
 
 from portal.db import Json
-from portal.guards import append_only_sql
-from portal.works.checking import Works
-from portal.works.matching import packed_keys, unpacked_keys
-from portal.works.rows import Kind, WorkRow, details_of, identifiers_of
+from portal.db.triggers import append_only_sql
+from portal.works.fields.validation import Works
+from portal.works.matching.keys import packed_keys, unpacked_keys
+from portal.works.fields.work import Kind, WorkRow, details_of, identifiers_of
 
 revision = "0019"
 down_revision = "0018"

@@ -4,7 +4,7 @@ import sqlalchemy as sa
 from alembic import op
 
 from portal.db import Instant
-from portal.guards import append_only_sql
+from portal.db.triggers import append_only_sql
 
 revision = "0027"
 down_revision = "0026"

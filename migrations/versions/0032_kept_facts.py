@@ -2,7 +2,7 @@
 
 from alembic import op
 
-from portal.guards import append_only_sql, drop_sql, kept_sql, untruncated_sql
+from portal.db.triggers import append_only_sql, drop_sql, kept_sql, untruncated_sql
 
 revision = "0032"
 down_revision = "0031"

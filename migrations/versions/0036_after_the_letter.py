@@ -6,7 +6,7 @@ import sqlalchemy as sa
 from alembic import op
 
 from portal.db import Digest, Id, Instant, Json
-from portal.guards import append_only_sql, untruncated_sql
+from portal.db.triggers import append_only_sql, untruncated_sql
 
 revision = "0036"
 down_revision = "0035"

@@ -11,11 +11,11 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from portal.api.operations import PREFIX, TOKEN_PATH
-from portal.api.shapes import MOST
-from portal.kernel.errors import Refused
-from portal.kernel.sentence import say
-from portal.outward import checked_url
+from portal.api.rest.operations import PREFIX, TOKEN_PATH
+from portal.api.rest.schemas import MOST
+from portal.core.errors import Refused
+from portal.core.i18n.messages import say
+from portal.lib.http_client import checked_url
 
 SECONDS: Final = 120
 PAUSES: Final = (0.5, 2.0)

@@ -6,11 +6,12 @@ from flask_babel import lazy_gettext as _l
 from wtforms import BooleanField, IntegerField, RadioField, SelectField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length, NumberRange, Optional
 
-from portal.api import exporting, grid
-from portal.api.scopes import WORDS
-from portal.kernel.act import Permission
-from portal.members.forms import CheckboxesField
-from portal.web.requests import Form, ProofForm, language
+from portal.api import exports
+from portal.api.rest import tabular
+from portal.api.rest.scopes import WORDS
+from portal.core.actor import Permission
+from portal.members.forms.registry import CheckboxesField
+from portal.web.access import Form, ProofForm, language
 
 
 class RevokeForm(ProofForm):
@@ -59,8 +60,8 @@ class ExportForm(Form):
 
     table = SelectField(
         _l("Table"),
-        choices=lambda: [(name, one.title.render(language())) for name, one in exporting.TABLES.items()],
+        choices=lambda: [(name, one.title.render(language())) for name, one in exports.TABLES.items()],
     )
     kind = RadioField(
-        _l("Kind of file"), choices=[(kind, kind.upper()) for kind in grid.TYPES], default="xlsx"
+        _l("Kind of file"), choices=[(kind, kind.upper()) for kind in tabular.TYPES], default="xlsx"
     )

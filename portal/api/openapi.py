@@ -10,9 +10,9 @@ from typing import Annotated, Any, Final
 from pydantic import Field
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 
-from portal.api.operations import KEY, PREFIX, TOKEN_PATH, Operation
-from portal.api.scopes import WORDS
-from portal.api.shapes import Shown
+from portal.api.rest.operations import KEY, PREFIX, TOKEN_PATH, Operation
+from portal.api.rest.schemas import Shown
+from portal.api.rest.scopes import WORDS
 from portal.api.v1 import GROUPS, OPERATIONS
 
 Json = dict[str, Any]

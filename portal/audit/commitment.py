@@ -15,7 +15,7 @@ from datetime import UTC, datetime
 from hashlib import sha256
 from typing import Any, Final
 
-from portal.kernel.digest import canonical
+from portal.core.digest import canonical
 
 KEY_CHANGED: Final = "audit:key:changed"
 """Names the log's new key, under a signature of the old one: so whoever has that finds the new one."""

@@ -14,9 +14,9 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from portal.audit.note import Checkpoint, NoteError, Signer, Verifier, open_checkpoint, sign_checkpoint
-from portal.kernel.act import new_id
-from portal.kernel.sentence import say
+from portal.audit.signed_note import Checkpoint, NoteError, Signer, Verifier, open_checkpoint, sign_checkpoint
+from portal.core.actor import new_id
+from portal.core.i18n.messages import say
 
 REHEARSAL = "/rehearsal"
 """How the origin of a rehearsal's log ends."""

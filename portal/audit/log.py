@@ -25,8 +25,8 @@ from portal import db
 from portal.audit import commitment, merkle
 from portal.audit.commitment import KEY_CHANGED, person_hash
 from portal.audit.keys import LogKey, load_or_make_signer
-from portal.audit.model import LogCheckpoint, LogEntry, LogHead, LogNode
-from portal.audit.note import (
+from portal.audit.models import LogCheckpoint, LogEntry, LogHead, LogNode
+from portal.audit.signed_note import (
     Checkpoint,
     NoteError,
     TlogProof,
@@ -35,10 +35,10 @@ from portal.audit.note import (
     line_begins,
     open_checkpoint,
 )
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.digest import canonical
-from portal.kernel.errors import Refused
-from portal.kernel.sentence import say
+from portal.core.actor import Act, Permission, require
+from portal.core.digest import canonical
+from portal.core.errors import Refused
+from portal.core.i18n.messages import say
 
 __all__ = [
     "KEY_CHANGED", "MAX_BYTES", "Entry", "Inconsistent", "LogKey", "OpenEntry", "SignedCheckpoint", "append",
@@ -258,7 +258,7 @@ def require_consistent(session: Session, key: LogKey) -> None:
     """Refuse a database that is behind, or other than, what this key signed; reads some forty rows.
 
     Ask it first in a transaction, or with the head locked: else others may have signed more since than this
-    one sees. Raises `Inconsistent`. For the whole check see `portal.audit.recheck.check`.
+    one sees. Raises `Inconsistent`. For the whole check see `portal.audit.integrity.check`.
     """
     try:
         remembered = key.last()

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns.model import (
+from portal.campaigns.models import (
     PARTICIPATION,
     STAGES,
     Campaign,
@@ -23,14 +23,14 @@ from portal.campaigns.model import (
     Stage,
     StageMove,
 )
-from portal.kernel import folding
-from portal.kernel.act import Act, Permission, Role, new_id, require
-from portal.kernel.digest import digest_bytes, digest_of
-from portal.kernel.errors import Conflict, Invalid, NotFound, Problem
-from portal.kernel.sentence import Sentence, say
-from portal.kernel.states import move
+from portal.core import normalization
+from portal.core.actor import Act, Permission, Role, new_id, require
+from portal.core.digest import digest_bytes, digest_of
+from portal.core.errors import Conflict, Invalid, NotFound, Problem
+from portal.core.i18n.messages import Sentence, say
+from portal.core.state_machine import move
 from portal.members import service as members
-from portal.members.naming import OrderRule
+from portal.members.names import OrderRule
 from portal.notifications import outbox
 
 __all__ = [
@@ -291,7 +291,7 @@ def _visible(act: Act) -> sa.Select[Campaign]:
     )
 
 
-def find(session: Session, act: Act, *, words: folding.Words) -> tuple[tuple[CampaignView, str], ...]:
+def find(session: Session, act: Act, *, words: normalization.Words) -> tuple[tuple[CampaignView, str], ...]:
     """The campaigns the act's seat may see whose title or addressee has *words*, newest first.
 
     Each with what is kept to find it by. No words: all of them.
@@ -397,7 +397,7 @@ def _check(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
 
 
 def _search_key(title: Text, addressee: Mapping[str, Any]) -> str:
-    return folding.stored([*title.values(), *addressee["names"].values()])
+    return normalization.stored([*title.values(), *addressee["names"].values()])
 
 
 def _content_digest(row: Campaign) -> str:

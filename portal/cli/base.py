@@ -12,11 +12,11 @@ from flask import current_app, has_app_context
 from flask.cli import AppGroup, ScriptInfo
 
 from portal.config import Settings
-from portal.kernel.errors import Invalid, Refused
-from portal.kernel.sentence import SOURCE, Sentence, fitting, say
+from portal.core.errors import Invalid, Refused
+from portal.core.i18n.messages import SOURCE, Sentence, fitting, say
 
 if TYPE_CHECKING:
-    from portal.letters.house import House
+    from portal.letters.installation import House
 
 group = AppGroup("portal", help="Run the Rensho portal, rehearse a campaign, or verify a letter.")
 

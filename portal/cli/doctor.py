@@ -17,9 +17,9 @@ from portal.cli.base import (
     print_storage_locations,
     require_database,
 )
-from portal.kernel.act import Act, system_act
-from portal.kernel.extras import READINGS
-from portal.kernel.sentence import Sentence, say
+from portal.core.actor import Act, system_act
+from portal.core.extras import READINGS
+from portal.core.i18n.messages import Sentence, say
 
 
 @group.command("doctor")
@@ -50,14 +50,16 @@ def doctor() -> None:
 def _run_checks(act: Act) -> Iterator[tuple[bool, Sentence]]:
     """Yield ``(is_ok, message)`` as each check finishes; reading all files may take hours."""
     from portal import db
-    from portal.backup import named
-    from portal.letters import checking
-    from portal.operations import checks
+    from portal.letters.verification import service as verification
+    from portal.ops.backup import file_refs
+    from portal.ops.monitoring import health
 
     installation = load_installation()
-    yield from ((finding.good, finding.sentence) for finding in checks.findings(installation, act.at))
-    yield from db.read(checking.health, act, house=installation)
-    yield from named.check(db.read(lambda session, _act: named.registered(session), act), installation.files)
+    yield from ((finding.good, finding.sentence) for finding in health.findings(installation, act.at))
+    yield from db.read(verification.health, act, house=installation)
+    yield from file_refs.check(
+        db.read(lambda session, _act: file_refs.registered(session), act), installation.files
+    )
 
 
 def _find_warnings(act: Act) -> Iterator[Sentence]:

@@ -8,9 +8,9 @@ from typing import BinaryIO
 import click
 
 from portal.cli.base import exit_with_error, group, print_message, require_database
-from portal.kernel.act import system_act
-from portal.kernel.errors import Refused
-from portal.kernel.sentence import say
+from portal.core.actor import system_act
+from portal.core.errors import Refused
+from portal.core.i18n.messages import say
 
 
 @group.command("bounces")

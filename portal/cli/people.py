@@ -9,9 +9,9 @@ from typing import Any
 import click
 
 from portal.cli.base import exit_with_error, group, print_message, require_database
-from portal.kernel.act import system_act
-from portal.kernel.errors import NotFound, Refused
-from portal.kernel.sentence import say, say_n
+from portal.core.actor import system_act
+from portal.core.errors import NotFound, Refused
+from portal.core.i18n.messages import say, say_n
 
 
 @group.group("sessions")

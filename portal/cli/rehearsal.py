@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from portal.cli.base import exit_with_error, get_terminal_language, group
-from portal.kernel.errors import Refused
+from portal.core.errors import Refused
 
 
 @group.command("rehearse", with_appcontext=False)
@@ -39,11 +39,11 @@ def rehearse(
     Reads the table MEMBERS and the folder of works lists WORKS, and writes both editions of the letter,
     marked as a rehearsal, to the folder OUT.
     """
-    from portal.rehearsal import rehearsal
+    from portal.rehearsal import runner
     from portal.worker import make_worker
 
     try:
-        is_genuine = rehearsal.rehearse(
+        is_genuine = runner.rehearse(
             members,
             works,
             out,

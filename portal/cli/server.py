@@ -30,9 +30,9 @@ from portal.cli.base import (
     require_database,
 )
 from portal.config import ROOT, Settings
-from portal.kernel.act import system_act
-from portal.kernel.errors import Refused
-from portal.kernel.sentence import say
+from portal.core.actor import system_act
+from portal.core.errors import Refused
+from portal.core.i18n.messages import say
 
 
 @group.command("worker")
@@ -46,13 +46,13 @@ def worker(once: bool, again: bool, drop: bool) -> None:
     """
     from portal import db
     from portal.jobs import queue
-    from portal.notifications import given_up
+    from portal.notifications import failed_jobs
 
     require_database()
     if again:
         db.run(queue.try_again, system_act(datetime.now(UTC)))
     if drop:
-        db.run(given_up.drop, system_act(datetime.now(UTC)))
+        db.run(failed_jobs.drop, system_act(datetime.now(UTC)))
     if once:
         current_app.extensions["rensho-worker"]().drain()
         return
@@ -118,9 +118,9 @@ def up(workers: int) -> None:
 
 def _warn_of_the_seal() -> None:
     """Say at the start that no letter can be sealed, or soon none: everything else goes on."""
-    from portal.letters import checking
+    from portal.letters.verification import service as verification
 
-    for good, sentence in checking.seal_health(load_installation(), datetime.now(UTC)):
+    for good, sentence in verification.seal_health(load_installation(), datetime.now(UTC)):
         if not good:
             print_error(sentence)
 

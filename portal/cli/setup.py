@@ -7,9 +7,9 @@ from datetime import UTC, datetime
 import click
 
 from portal.cli.base import exit_with_error, get_settings, group, print_message, print_storage_locations
-from portal.kernel.act import system_act
-from portal.kernel.errors import Refused
-from portal.kernel.sentence import say
+from portal.core.actor import system_act
+from portal.core.errors import Refused
+from portal.core.i18n.messages import say
 
 
 @group.command("init")

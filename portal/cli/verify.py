@@ -32,16 +32,16 @@ def verify(
 
     The exit status is 0 only if it is.
     """
-    from portal.letters import checking
+    from portal.letters.verification import service as verification
 
     require_readable(file, key, cert, proof)
     evidence = {"vkey": _read_text(key), "certificate": _read_text(cert), "proof": _read_text(proof)}
     if offline:
-        result = checking.check_file_offline(file, **evidence)
+        result = verification.check_file_offline(file, **evidence)
     else:
         installation = load_installation()
         require_database()
-        result = checking.check_file(file, house=installation, offline=False, **evidence)
+        result = verification.check_file(file, house=installation, offline=False, **evidence)
     language = get_terminal_language()
     if as_json:
         click.echo(json.dumps(result.as_json(language), ensure_ascii=False, indent=1))
@@ -62,14 +62,16 @@ def verify_receipt(file: Path, key: Path | None) -> None:
     Needs no database. Without --key, this installation's current log key is used. A retired key may be
     compromised, so a receipt signed with one needs --key.
     """
-    from portal.signoffs import proving, proving_paper
+    from portal.signoffs.receipts import pdf_verification, verification
 
     require_readable(file, key)
     data = file.read_bytes()
     is_pdf = data.startswith(b"%PDF-")
     document = _parse_json_object(_extract_receipt(data) if is_pdf else data)
     vkey = (_read_text(key) or "") if key else load_installation().log_key.vkey
-    result = proving_paper.check_paper(data, document, vkey) if is_pdf else proving.check(document, vkey)
+    result = (
+        pdf_verification.check_paper(data, document, vkey) if is_pdf else verification.check(document, vkey)
+    )
     for line in result.lines(get_terminal_language()):
         click.echo(line)
     sys.exit(0 if result.holds else 1)
@@ -77,8 +79,8 @@ def verify_receipt(file: Path, key: Path | None) -> None:
 
 def _extract_receipt(pdf: bytes) -> bytes:
     """Return the JSON file embedded in a receipt's PDF, or empty bytes if there is none."""
-    from portal.letters.verification_pdf import SealedPdf, Unreadable
-    from portal.signoffs.receipt_paper import EMBEDDED
+    from portal.letters.verification.pdf_reader import SealedPdf, Unreadable
+    from portal.signoffs.receipts.pdf import EMBEDDED
 
     try:
         return SealedPdf(pdf).embedded_files().get(EMBEDDED, b"")

@@ -13,14 +13,14 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.correspondence import typed
-from portal.correspondence.model import INQUIRY_STEPS, Inquiry, InquiryExhibit, InquiryState
-from portal.correspondence.seeing import require_part
-from portal.correspondence.values import Attachment, InquiryView, inquiry_view
-from portal.kernel.act import Act, Permission, new_id, require
-from portal.kernel.errors import Forbidden, Invalid, NotFound, Problem
-from portal.kernel.sentence import say
-from portal.kernel.states import move
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.errors import Forbidden, Invalid, NotFound, Problem
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
+from portal.correspondence import validators
+from portal.correspondence.dto import Attachment, InquiryView, inquiry_view
+from portal.correspondence.models import INQUIRY_STEPS, Inquiry, InquiryExhibit, InquiryState
+from portal.correspondence.visibility import require_part
 from portal.members import service as members
 from portal.notifications import outbox
 
@@ -65,8 +65,8 @@ def raise_inquiry(
         campaign_id=campaign_id,
         member_id=act.member_id,
         state=InquiryState.open,
-        text=typed.text("text", text),
-        url=typed.web_address(url),
+        text=validators.text("text", text),
+        url=validators.web_address(url),
         raised_at=act.at,
         raised_by=act.person_id,
     )
@@ -84,7 +84,7 @@ def raise_inquiry(
 def move_member(session: Session, act: Act, *, twin_id: str, kept_id: str) -> None:
     """Two entries of one member become one: its inquiries go over, so that the answers reach it.
 
-    For `portal.desk.merging`, after its checks.
+    For `portal.dashboard.member_merge`, after its checks.
     """
     rows = session.scalars(sa.select(Inquiry).where(Inquiry.member_id == twin_id).order_by(Inquiry.id))
     for row in rows.all():
@@ -114,7 +114,7 @@ def answer_inquiry(session: Session, act: Act, *, inquiry_id: str, answer: str) 
     require(act, Permission.inquiry_handle)
     row = db.lock(session, Inquiry, inquiry_id)
     row.state = move(INQUIRY_STEPS, row.state, InquiryState.answered, say("This inquiry"))
-    row.answer = typed.text("answer", answer)
+    row.answer = validators.text("answer", answer)
     row.answered_at = act.at
     log.append(session, act, "correspondence:inquiry:answered", row.id, {"campaign": row.campaign_id})
     _tell_answered(session, act, row)

@@ -15,8 +15,22 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.correspondence import clock, typed
-from portal.correspondence.clock import Answer, Assessment, Demand
+from portal.core.actor import Act, Permission, new_id, require, system_act
+from portal.core.errors import Conflict, Invalid, NotFound, Problem
+from portal.core.i18n.messages import Sentence, say
+from portal.core.state_machine import move
+from portal.correspondence import demand_status, validators
+from portal.correspondence.demand_status import Answer, Assessment, Demand
+from portal.correspondence.dto import (
+    Attachment,
+    CorrespondenceView,
+    DeliveryView,
+    InquiryView,
+    IssueCorrespondence,
+    ResponseView,
+    delivery_view,
+    response_view,
+)
 from portal.correspondence.inquiries import (
     answer_inquiry,
     count_inquiries,
@@ -27,7 +41,7 @@ from portal.correspondence.inquiries import (
     of_campaign,
     raise_inquiry,
 )
-from portal.correspondence.model import (
+from portal.correspondence.models import (
     DELIVERY_STEPS,
     Channel,
     Delivery,
@@ -36,21 +50,7 @@ from portal.correspondence.model import (
     Response,
     Sight,
 )
-from portal.correspondence.seeing import members_sight, require_part, set_sight
-from portal.correspondence.values import (
-    Attachment,
-    CorrespondenceView,
-    DeliveryView,
-    InquiryView,
-    IssueCorrespondence,
-    ResponseView,
-    delivery_view,
-    response_view,
-)
-from portal.kernel.act import Act, Permission, new_id, require, system_act
-from portal.kernel.errors import Conflict, Invalid, NotFound, Problem
-from portal.kernel.sentence import Sentence, say
-from portal.kernel.states import move
+from portal.correspondence.visibility import members_sight, require_part, set_sight
 from portal.letters import service as letters
 from portal.letters.service import IssueView
 
@@ -121,7 +121,7 @@ def _of_issue(session: Session, act: Act, issue: IssueView, today: date, sight: 
     )
     responses = tuple(response_view(row, sight) for row in rows)
     answers = [Answer(response.received_at, response.assessed) for response in responses]
-    standing = clock.standing(_demands(issue), answers, today)
+    standing = demand_status.standing(_demands(issue), answers, today)
     if sight is Sight.standing:
         return IssueCorrespondence(issue, (), (), standing)
     return IssueCorrespondence(
@@ -143,7 +143,7 @@ def _demands(issue: IssueView) -> tuple[Demand, ...]:
     """The same in both editions. A supplement repeats those of its letter, where their clock runs."""
     if not issue.editions or issue.supplements:
         return ()
-    return clock.demands_of(issue.editions[0].projection)
+    return demand_status.demands_of(issue.editions[0].projection)
 
 
 def delivery(session: Session, act: Act, *, delivery_id: str) -> DeliveryView:
@@ -185,9 +185,9 @@ def prepare_delivery(
         issue_id=issue.id,
         channel=channel,
         state=DeliveryState.prepared,
-        to_text=typed.text("to_text", to_text),
-        tracking=typed.optional("tracking", tracking, 200),
-        note=typed.optional("note", note),
+        to_text=validators.text("to_text", to_text),
+        tracking=validators.optional("tracking", tracking, 200),
+        note=validators.optional("note", note),
         prepared_at=act.at,
         prepared_by=act.person_id,
     )
@@ -213,9 +213,9 @@ def dispatch_delivery(
     require(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
     row.state = move(DELIVERY_STEPS, row.state, DeliveryState.dispatched, _a_delivery())
-    row.dispatched_at = typed.past("at", at, act.at)
+    row.dispatched_at = validators.past("at", at, act.at)
     row.dispatched_by = act.person_id
-    row.tracking = typed.optional("tracking", tracking, 200) or row.tracking
+    row.tracking = validators.optional("tracking", tracking, 200) or row.tracking
     if slip is not None:
         row.slip_digest, row.slip_name = slip.digest, slip.name
     elif row.tracking is None:
@@ -233,7 +233,7 @@ def confirm_delivery(
     require(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
     row.state = move(DELIVERY_STEPS, row.state, DeliveryState.confirmed, _a_delivery())
-    row.confirmed_at = typed.past("at", at, act.at)
+    row.confirmed_at = validators.past("at", at, act.at)
     if row.dispatched_at is not None and row.confirmed_at < row.dispatched_at:
         raise Invalid([Problem("at", say("It cannot have arrived before it left."))])
     if proof is not None:
@@ -247,8 +247,8 @@ def fail_delivery(session: Session, act: Act, *, delivery_id: str, at: datetime,
     require(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
     row.state = move(DELIVERY_STEPS, row.state, DeliveryState.failed, _a_delivery())
-    row.failed_at = typed.past("at", at, act.at)
-    row.note = typed.text("note", note)
+    row.failed_at = validators.past("at", at, act.at)
+    row.note = validators.text("note", note)
     _log_delivery(session, act, row, "failed")
     return delivery_view(act, row)
 
@@ -292,9 +292,9 @@ def record_response(
     row = Response(
         id=new_id(),
         issue_id=issue.id,
-        received_at=typed.past("received_at", received_at, act.at),
-        from_text=typed.text("from_text", from_text),
-        summary=typed.text("summary", summary),
+        received_at=validators.past("received_at", received_at, act.at),
+        from_text=validators.text("from_text", from_text),
+        summary=validators.text("summary", summary),
         file_digest=file.digest if file else None,
         file_name=file.name if file else None,
         assessed={str(number): value.value for number, value in assessed.items()},

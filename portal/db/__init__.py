@@ -11,7 +11,7 @@ PostgreSQL a use case locks the row that decides (`lock`).
 from portal.db.columns import KEPT, PASSING, Base, Digest, Id, Instant, Json, append_only, choice
 from portal.db.engines import Database, Limits, current, use
 from portal.db.locks import hold, in_turn, lock, share
-from portal.db.migrating import is_at_head, is_behind, is_known, migrate, revision_of, take_your_time
+from portal.db.migrations import is_at_head, is_behind, is_known, migrate, revision_of, take_your_time
 from portal.db.sessions import Reading, once, time_of
 from portal.db.statements import (
     bulk_copy,

@@ -14,9 +14,9 @@ from sqlalchemy.engine import Dialect
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.orm import DeclarativeBase
 
-from portal.guards import append_only_sql, kept_sql, untruncated_sql
-from portal.kernel.digest import canonical
-from portal.kernel.given import YEARS
+from portal.core.digest import canonical
+from portal.core.parsing import YEARS
+from portal.db.triggers import append_only_sql, kept_sql, untruncated_sql
 
 # STRICT tables of SQLite know five type names only.
 for _type, _name in (
@@ -86,7 +86,7 @@ class Json(types.TypeDecorator[Any]):
 
 
 Id = types.String(32)
-"""An identifier made by `portal.kernel.act.new_id`."""
+"""An identifier made by `portal.core.actor.new_id`."""
 Digest = types.String(71)
 """``sha256:`` and 64 hexadecimal digits."""
 

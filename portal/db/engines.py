@@ -21,8 +21,8 @@ from sqlalchemy.exc import InvalidatePoolError
 from sqlalchemy.orm import sessionmaker
 from sqlalchemy.pool import ConnectionPoolEntry
 
+from portal.core.extras import POSTGRES
 from portal.db.sessions import Reading
-from portal.kernel.extras import POSTGRES
 
 SQLITE_PRAGMAS: tuple[str, ...] = (
     "journal_mode=WAL",

@@ -7,10 +7,10 @@ from typing import Any, TypeVar
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.core.errors import NotFound
 from portal.db.columns import Base
 from portal.db.sessions import is_sqlite
 from portal.db.statements import by_key, first, keyed, rows_of
-from portal.kernel.errors import NotFound
 
 M = TypeVar("M", bound=Base)
 

@@ -137,7 +137,7 @@ def keyed(table: sa.FromClause, key: tuple[Any, ...]) -> dict[str, Any]:
 
 
 def holds(column: sa.ColumnElement[str] | Any, words: Iterable[Iterable[str]]) -> sa.ColumnElement[bool]:
-    """That *column*, kept by `portal.kernel.folding.stored`, holds what `asked` gave; without wildcards."""
+    """That *column*, kept by `portal.core.normalization.stored`, holds what `asked` gave; without wildcards."""
     conditions = (
         sa.or_(sa.false(), *(column.contains(form, autoescape=True) for form in word)) for word in words
     )

@@ -12,11 +12,11 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, OperationalError
 from sqlalchemy.orm import Session
 
+from portal.core.actor import Act
+from portal.core.errors import Busy, Conflict, Refused, Unreachable
+from portal.core.i18n.messages import say
 from portal.db.engines import Database, current
 from portal.db.sessions import TIME, Reading
-from portal.kernel.act import Act
-from portal.kernel.errors import Busy, Conflict, Refused, Unreachable
-from portal.kernel.sentence import say
 
 _log = logging.getLogger(__name__)
 

@@ -10,8 +10,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.drafting.model import Editor
-from portal.kernel.act import Act, Permission, require
+from portal.core.actor import Act, Permission, require
+from portal.drafting.models import Editor
 
 OPEN_FOR: Final = timedelta(minutes=5)
 """How long after its last sign a page counts as open: without script it gives one only when it is loaded."""

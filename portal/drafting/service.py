@@ -13,16 +13,17 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.drafting import brief as briefs
-from portal.drafting import clearing, editing, redline
-from portal.drafting.compose import compose
-from portal.drafting.continuing import Place, keep_ids
-from portal.drafting.document import Document, check, from_json
-from portal.drafting.library import clauses_now
-from portal.drafting.model import Letter, Reading, Revision, RevisionKind, WorkingText
-from portal.kernel.act import Act, Permission, new_id, require
-from portal.kernel.errors import Conflict, Invalid, NotFound, Problem, Stale
-from portal.kernel.sentence import say
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
+from portal.core.i18n.messages import say
+from portal.drafting.antitrust import holds
+from portal.drafting.composition import brief as briefs
+from portal.drafting.composition.composer import compose
+from portal.drafting.composition.library import clauses_now
+from portal.drafting.models import Letter, Reading, Revision, RevisionKind, WorkingText
+from portal.drafting.text import plain_text, redline
+from portal.drafting.text.alignment import Place, keep_ids
+from portal.drafting.text.document import Document, check, from_json
 from portal.members import service as members
 
 MAX_NOTE: Final = 2_000
@@ -170,7 +171,7 @@ def add_letter(
             WorkingText(
                 letter_id=letter.id,
                 language=language,
-                text=editing.write(document, language),
+                text=plain_text.write(document, language),
                 version=1,
                 saved_at=act.at,
                 saved_by=act.person_id,
@@ -280,11 +281,12 @@ def save_texts(
             continue
         if versions.get(language) != theirs.version:
             raise StaleText(language, theirs, mine)
-        if len(mine) > editing.MAX_SOURCE:
+        if len(mine) > plain_text.MAX_SOURCE:
             raise Invalid(
                 [
                     Problem(
-                        language, say("The text has more than %(most)s characters.", most=editing.MAX_SOURCE)
+                        language,
+                        say("The text has more than %(most)s characters.", most=plain_text.MAX_SOURCE),
                     )
                 ]
             )
@@ -344,7 +346,7 @@ def publish(
     document = _document(session, view, texts)
     if view.latest is not None and view.latest.digest == document.digest:
         raise Conflict(say("Nothing has changed since revision %(n)s.", n=view.latest.number))
-    clearing.require_clear(session, letter_id, document)
+    holds.require_clear(session, letter_id, document)
     return add_revision(session, act, view, document, note=note, kind=kind)
 
 
@@ -529,7 +531,7 @@ def _document(session: Session, view: LetterView, texts: Mapping[str, WorkingCop
     So the same text has the same digest, however its paragraphs are counted in the editing format.
     """
     sources = {language: text.text for language, text in texts.items()}
-    document = check(editing.document_of(view.languages, view.prevails, sources))
+    document = check(plain_text.document_of(view.languages, view.prevails, sources))
     latest = latest_revision(session, view.id)
     return keep_ids(latest.document if latest else None, document, _places(session, view))
 

@@ -12,15 +12,15 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.evidence.model import Exhibit
-from portal.files.store import FileStore
-from portal.kernel import folding
-from portal.kernel.act import Act, Permission, new_id, require
-from portal.kernel.digest import digest_bytes
-from portal.kernel.errors import Invalid, NotFound, Problem
-from portal.kernel.sentence import say
-from portal.paper.pictures import Unusable, described
-from portal.paper.reducing import photograph
+from portal.core import normalization
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.digest import digest_bytes
+from portal.core.errors import Invalid, NotFound, Problem
+from portal.core.i18n.messages import say
+from portal.evidence.models import Exhibit
+from portal.lib.pdf.image_resize import photograph
+from portal.lib.pdf.images import Unusable, described
+from portal.lib.storage.store import FileStore
 
 MAX_BYTES = 50 << 20
 PRINTED = (900, 600)
@@ -185,19 +185,21 @@ def list_exhibits(session: Session, act: Act, *, campaign_id: str) -> tuple[Exhi
     return exhibits(session, campaign_id)
 
 
-def find(session: Session, act: Act, *, words: folding.Words) -> tuple[ExhibitView, ...]:
+def find(session: Session, act: Act, *, words: normalization.Words) -> tuple[ExhibitView, ...]:
     """The exhibits whose title, note, product or file has *words*: of all campaigns, or a member's."""
     require(act, Permission.exhibit_read)
     query = sa.select(Exhibit).order_by(Exhibit.id.desc())
     if not act.is_staff:
         joined = campaigns.joined_campaigns(session, act.member_id or "")
         query = query.where(Exhibit.campaign_id.in_(joined))
-    return tuple(_view(row) for row in session.scalars(query) if folding.contains(kept_of(_view(row)), words))
+    return tuple(
+        _view(row) for row in session.scalars(query) if normalization.contains(kept_of(_view(row)), words)
+    )
 
 
 def kept_of(view: ExhibitView) -> str:
     """What an exhibit is found by. Not stored: there are few, and their table takes no changes."""
-    return folding.kept((*view.title.values(), *view.note.values(), view.product or "", view.file_name))
+    return normalization.kept((*view.title.values(), *view.note.values(), view.product or "", view.file_name))
 
 
 def exhibit(session: Session, act: Act, *, exhibit_id: str) -> ExhibitView:

@@ -15,16 +15,18 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.identity import challenges, events, factors, notices, throttle
-from portal.identity.addresses import address_key, address_problem
-from portal.identity.events import EventKind
-from portal.identity.model import Person, RecoveryCode, SignInSession, Totp
-from portal.identity.people import own, search_key
+from portal.core.actor import Act, Permission, about_of, new_id, require
+from portal.core.errors import Conflict, Invalid, NotFound, Problem
+from portal.core.i18n.messages import say
+from portal.identity import challenges, rate_limits
+from portal.identity.login.service import RESET
+from portal.identity.mfa import service as mfa
+from portal.identity.models import Person, RecoveryCode, SignInSession, Totp
+from portal.identity.people import activity, emails
+from portal.identity.people.activity import EventKind
+from portal.identity.people.email_addresses import address_key, address_problem
+from portal.identity.people.service import own, search_key
 from portal.identity.sessions import Entered, renew, revoke
-from portal.identity.signing_in import RESET
-from portal.kernel.act import Act, Permission, about_of, new_id, require
-from portal.kernel.errors import Conflict, Invalid, NotFound, Problem
-from portal.kernel.sentence import say
 from portal.notifications import outbox
 
 VALID_FOR: Final = timedelta(hours=1)
@@ -40,7 +42,7 @@ def disable(session: Session, act: Act, *, person_id: str) -> None:
     person.disabled_at = act.at
     revoke(session, act, SignInSession.person_id == person_id)
     challenges.drop_all(session, act, person_id=person_id)
-    events.note(session, act, person_id, EventKind.disabled)
+    activity.note(session, act, person_id, EventKind.disabled)
     log.append(session, act, "identity:account:disabled", "account", {})
 
 
@@ -51,7 +53,7 @@ def enable(session: Session, act: Act, *, person_id: str) -> None:
         return
     person.disabled_at = None
     session.flush()
-    events.note(session, act, person_id, EventKind.enabled)
+    activity.note(session, act, person_id, EventKind.enabled)
     log.append(session, act, "identity:account:enabled", "account", {})
 
 
@@ -72,7 +74,7 @@ def empty_account(session: Session, *, person_id: str, name: str, instead: str) 
 
 def has_second_factor(session: Session, person_id: str) -> bool:
     """Whether somebody has a second factor. For other rooms; the caller decides who may know."""
-    return factors.held(session, person_id).has_second
+    return mfa.held(session, person_id).has_second
 
 
 def forget_factors(session: Session, act: Act, *, person_id: str) -> None:
@@ -82,18 +84,18 @@ def forget_factors(session: Session, act: Act, *, person_id: str) -> None:
     `Conflict` where there is none.
     """
     db.lock(session, Person, person_id)
-    if not factors.held(session, person_id).has_second:
+    if not mfa.held(session, person_id).has_second:
         raise Conflict(say("This person has no second factor."))
-    for row in factors.live_passkeys(session, person_id):
+    for row in mfa.live_passkeys(session, person_id):
         row.revoked_at = act.at
     session.execute(sa.delete(Totp).where(Totp.person_id == person_id))
     session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
     revoke(session, act, SignInSession.person_id == person_id)
     challenges.drop_all(session, act, person_id=person_id)
     session.flush()
-    events.note(session, act, person_id, EventKind.factors_forgotten)
+    activity.note(session, act, person_id, EventKind.factors_forgotten)
     log.append(session, act, "identity:factor:forgotten", new_id(), {})
-    factors.tell(session, act, person_id=person_id, what="forgotten")
+    mfa.tell(session, act, person_id=person_id, what="forgotten")
 
 
 # --- another address ------------------------------------------------------------------------------
@@ -112,21 +114,21 @@ def ask_for_address(session: Session, act: Act, *, email: str) -> None:
         problem = say("This is your address already.")
     if problem is not None:
         raise Invalid([Problem("email", problem)])
-    throttle.enter(session, act, limits=throttle.limits("email", act, account=person.id))
+    rate_limits.enter(session, act, limits=rate_limits.limits("email", act, account=person.id))
     challenges.drop(session, act, kind=EMAIL, person_id=person.id)
     new = email.strip()
     token = challenges.issue(
         session, act, kind=EMAIL, valid_for=VALID_FOR, person_id=person.id, data={"email": new}
     )
     if _of_another(session, new, person.id):
-        notices.tell(session, act, person, "email_taken", to=new)
+        emails.tell(session, act, person, "email_taken", to=new)
     else:
-        notices.tell(
+        emails.tell(
             session, act, person, "email_confirm", to=new, secret={"path": f"/account/email/{token}"},
             expires_at=(act.at + VALID_FOR).isoformat(),
         )  # fmt: skip
-    notices.tell(session, act, person, "email_asked", **notices.place(act, person.language))
-    events.note(session, act, person.id, EventKind.email_asked)
+    emails.tell(session, act, person, "email_asked", **emails.place(act, person.language))
+    activity.note(session, act, person.id, EventKind.email_asked)
     log.append(session, act, "identity:email:asked", "account", {})
 
 
@@ -161,15 +163,15 @@ def change_address(session: Session, act: Act, *, token: str, session_token: str
     if _of_another(session, new, person.id):
         raise Conflict(say("Another account has this address. Nothing was changed."))
     # By the identifier in it `earlier_addresses` knows whose the old address was.
-    notices.tell(
-        session, act, person, "email_changed", person_id=person.id, **notices.place(act, person.language)
+    emails.tell(
+        session, act, person, "email_changed", person_id=person.id, **emails.place(act, person.language)
     )
     person.email, person.email_key = new, address_key(new)
     person.search_key = search_key(person.name, new)
     challenges.drop(session, act, kind=RESET, person_id=person.id)
     entered = renew(session, act, token=session_token)
     revoke(session, act, SignInSession.person_id == person.id, SignInSession.id != entered.session_id)
-    events.note(session, act, person.id, EventKind.email_changed)
+    activity.note(session, act, person.id, EventKind.email_changed)
     log.append(session, act, "identity:email:changed", "account", {})
     return entered
 

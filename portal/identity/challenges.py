@@ -17,9 +17,9 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.identity.model import Challenge
-from portal.kernel.act import Act, new_id
-from portal.kernel.errors import Refused
+from portal.core.actor import Act, new_id
+from portal.core.errors import Refused
+from portal.identity.models import Challenge
 
 KEPT: Final = timedelta(days=1)
 """Rows are deleted this long after they have expired."""

@@ -10,12 +10,12 @@ from wtforms import HiddenField, PasswordField, SelectField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal.config import Settings
-from portal.identity.passkeys import LONGEST_ANSWER
-from portal.kernel.act import Permission
-from portal.kernel.dates import zones
-from portal.kernel.sentence import say
-from portal.web.requests import Form, ProofForm, language, signed_in
-from portal.web.shell import CALENDAR_CHOICES, LANGUAGE_NAMES
+from portal.core.actor import Permission
+from portal.core.i18n.dates import zones
+from portal.core.i18n.messages import say
+from portal.identity.mfa.passkeys import LONGEST_ANSWER
+from portal.web.access import Form, ProofForm, language, signed_in
+from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _CODE = {"autocomplete": "one-time-code", "inputmode": "numeric"}
 

@@ -13,28 +13,29 @@ from portal.identity.accounts import (
     has_second_factor,
     read_new_address,
 )
-from portal.identity.arriving import (
-    Came,
-    Invited,
-    Registry,
-    Response,
-    begin,
-    begin_again,
-    begin_link,
-    finish,
-    would_lead_to,
+from portal.identity.cleanup import is_past, sweep
+from portal.identity.login.password_reset import JOB as RESET_JOB
+from portal.identity.login.password_reset import ResetView, ask_for_reset, mail_link, read_reset, reset
+from portal.identity.login.service import (
+    SecondStep,
+    ask_second_passkey,
+    change_password,
+    look_second_step,
+    sign_in,
+    sign_in_with_passkey,
+    strengthen,
+    strengthen_purpose,
+    take_second_step,
 )
-from portal.identity.checking import SIGN_IN, Answer, ask, count_ask
-from portal.identity.demonstration import (
+from portal.identity.login.step_up import ask_for_proof, prove, standing_proof, ways
+from portal.identity.mfa.demo_authenticator import (
     codes_of_now,
     give_app,
     has_published_password,
     issue_demo_code,
     seconds_left,
 )
-from portal.identity.events import EventKind, EventView, account_events, taken_back_since
-from portal.identity.events import note as note_event
-from portal.identity.factors import (
+from portal.identity.mfa.service import (
     Factors,
     Offer,
     PasskeyView,
@@ -55,8 +56,10 @@ from portal.identity.factors import (
     renew_recovery_codes,
     set_up_app,
 )
-from portal.identity.links import LinkView, links, unlink
-from portal.identity.people import (
+from portal.identity.mfa.verification import SIGN_IN, Answer, ask, count_ask
+from portal.identity.people.activity import EventKind, EventView, account_events, taken_back_since
+from portal.identity.people.activity import note as note_event
+from portal.identity.people.service import (
     PREFERENCES,
     PersonView,
     choose_language,
@@ -68,28 +71,6 @@ from portal.identity.people import (
     name_problem,
     people,
 )
-from portal.identity.proofs import ask_for_proof, prove, standing_proof, ways
-from portal.identity.providers import (
-    Asked,
-    ProviderView,
-    Setup,
-    add_provider,
-    all_providers,
-    ask_provider,
-    change_provider,
-    disable_provider,
-    enable_provider,
-    in_use,
-    may_act_for,
-    move_providers,
-    provider,
-    providers,
-    providers_of,
-    setup_of,
-    speaking_for,
-)
-from portal.identity.resetting import JOB as RESET_JOB
-from portal.identity.resetting import ResetView, ask_for_reset, mail_link, read_reset, reset
 from portal.identity.sessions import (
     ABSOLUTE,
     IDLE,
@@ -111,18 +92,37 @@ from portal.identity.sessions import (
     token_hash,
     token_state,
 )
-from portal.identity.signing_in import (
-    SecondStep,
-    ask_second_passkey,
-    change_password,
-    look_second_step,
-    sign_in,
-    sign_in_with_passkey,
-    strengthen,
-    strengthen_purpose,
-    take_second_step,
+from portal.identity.sso.linked_accounts import LinkView, links, unlink
+from portal.identity.sso.login import (
+    Came,
+    Invited,
+    Registry,
+    Response,
+    begin,
+    begin_again,
+    begin_link,
+    finish,
+    would_lead_to,
 )
-from portal.identity.sweeping import is_past, sweep
+from portal.identity.sso.providers import (
+    Asked,
+    ProviderView,
+    Setup,
+    add_provider,
+    all_providers,
+    ask_provider,
+    change_provider,
+    disable_provider,
+    enable_provider,
+    in_use,
+    may_act_for,
+    move_providers,
+    provider,
+    providers,
+    providers_of,
+    setup_of,
+    speaking_for,
+)
 
 __all__ = [
     "ABSOLUTE",

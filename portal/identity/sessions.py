@@ -20,12 +20,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.identity import events, notices
-from portal.identity.devices import device
-from portal.identity.events import EventKind
-from portal.identity.model import Person, SignInSession
-from portal.identity.people import own
-from portal.kernel.act import (
+from portal.core.actor import (
     SECOND_FACTORS,
     Act,
     Factor,
@@ -36,8 +31,13 @@ from portal.kernel.act import (
     require,
     system_act,
 )
-from portal.kernel.errors import Busy, NotFound
-from portal.kernel.sentence import Sentence
+from portal.core.errors import Busy, NotFound
+from portal.core.i18n.messages import Sentence
+from portal.identity.models import Person, SignInSession
+from portal.identity.people import activity, emails
+from portal.identity.people.activity import EventKind
+from portal.identity.people.service import own
+from portal.identity.people.user_agents import device
 
 IDLE: Final = timedelta(minutes=30)
 """A session that is not used for this long is over."""
@@ -128,9 +128,9 @@ def open_session(
     session.add(row)
     session.flush()
     own_act = replace(act, person_id=person_id)
-    if events.is_new_place(session, own_act, person_id):
-        notices.new_place(session, own_act, person)
-    events.note(session, own_act, person_id, EventKind.signed_in)
+    if activity.is_new_place(session, own_act, person_id):
+        emails.new_place(session, own_act, person)
+    activity.note(session, own_act, person_id, EventKind.signed_in)
     log.append(session, own_act, "identity:session:begun", row.id, {})
     return Entered(token, row.id, person_id, person.language)
 
@@ -301,7 +301,7 @@ def revoke_others(session: Session, act: Act, *, but: str | None) -> int:
     require(act, Permission.session_end, about=about_of(OTHERS))
     ended = revoke(session, act, SignInSession.person_id == person_id, SignInSession.id != (but or ""))
     if ended:
-        events.note(session, act, person_id, EventKind.sessions_ended)
+        activity.note(session, act, person_id, EventKind.sessions_ended)
     return ended
 
 
@@ -309,7 +309,7 @@ def revoke_all_of(session: Session, act: Act, *, person_id: str) -> int:
     """End all sessions of somebody; how many. For other rooms, which have checked that the act may."""
     ended = revoke(session, act, SignInSession.person_id == person_id)
     if ended:
-        events.note(session, act, person_id, EventKind.sessions_ended)
+        activity.note(session, act, person_id, EventKind.sessions_ended)
     return ended
 
 

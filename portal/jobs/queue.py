@@ -16,12 +16,12 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.jobs.model import JOB_MOVES, Job, JobState
-from portal.kernel.act import Act, Permission, new_id, require
-from portal.kernel.cause import cause
-from portal.kernel.errors import Stale
-from portal.kernel.sentence import say
-from portal.kernel.states import move
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.correlation import cause
+from portal.core.errors import Stale
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
+from portal.jobs.models import JOB_MOVES, Job, JobState
 
 LEASE: Final = timedelta(seconds=60)
 """How long a worker may be silent before its job is taken from it."""

@@ -20,11 +20,11 @@ from typing import Any, Final
 from sqlalchemy.exc import SQLAlchemyError
 
 from portal import db
+from portal.core.actor import Act, new_id, system_act
+from portal.core.correlation import caused_by
+from portal.core.errors import Refused
 from portal.jobs import queue
 from portal.jobs.queue import Taken
-from portal.kernel.act import Act, new_id, system_act
-from portal.kernel.cause import caused_by
-from portal.kernel.errors import Refused
 
 log = logging.getLogger(__name__)
 

@@ -10,12 +10,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.errors import Conflict, Invalid, Problem
+from portal.core.i18n.messages import say
 from portal.jobs import queue
-from portal.kernel.act import Act, Permission, new_id, require
-from portal.kernel.errors import Conflict, Invalid, Problem
-from portal.kernel.sentence import say
 from portal.letters import service
-from portal.letters.model import Embargo, Issue, IssueState
+from portal.letters.models import Embargo, Issue, IssueState
 
 PUBLISH: Final = "letters.publish"
 """The kind of job that publishes a letter when its embargo ends."""

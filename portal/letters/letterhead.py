@@ -1,6 +1,6 @@
 """What the association's letters are printed with besides its name: its logo, and the picture of its seal.
 
-Both are the association's own settings; an open vote keeps those it began with (`portal.signoffs.frame`).
+Both are the association's own settings; an open vote keeps those it began with (`portal.signoffs.rounds.frame`).
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
-from portal.files.store import FileStore
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.digest import digest_of
-from portal.kernel.errors import Invalid, NotFound, Problem
-from portal.kernel.sentence import say
+from portal.core.actor import Act, Permission, require
+from portal.core.digest import digest_of
+from portal.core.errors import Invalid, NotFound, Problem
+from portal.core.i18n.messages import say
+from portal.lib.pdf.image_resize import drawing, in_a_row, row_width
+from portal.lib.pdf.images import Unusable, described
+from portal.lib.storage.store import FileStore
 from portal.members import service as members
-from portal.paper.pictures import Unusable, described
-from portal.paper.reducing import drawing, in_a_row, row_width
 
 SIZES: Final[Mapping[str, tuple[int, int]]] = {"logo": (1200, 400), "stamp": (600, 600)}
 """Pixels at most: a logo is printed 13 mm high, the seal of an association 22 mm."""

@@ -13,17 +13,17 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.kernel.act import Act, Permission, about_of, require
-from portal.kernel.dates import on
-from portal.kernel.errors import Conflict, NotFound
-from portal.kernel.sentence import Sentence, say
-from portal.kernel.states import move
-from portal.letters import since
-from portal.letters.model import STANDING, TRANSITIONS, ArchivalCopy, Edition, Embargo, Issue, IssueState
-from portal.letters.sequel import Sequel
-from portal.letters.withdrawals import Withdrawn, of_edition
+from portal.core.actor import Act, Permission, about_of, require
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.dates import on
+from portal.core.i18n.messages import Sentence, say
+from portal.core.state_machine import move
+from portal.letters.models import STANDING, TRANSITIONS, ArchivalCopy, Edition, Embargo, Issue, IssueState
+from portal.letters.register import queries
+from portal.letters.register.addenda import Sequel
+from portal.letters.register.withdrawals import Withdrawn, of_edition
 from portal.members import service as members
-from portal.signoffs import counting
+from portal.signoffs import tally
 
 
 @dataclass(frozen=True)
@@ -179,10 +179,10 @@ def require_first_published(session: Session, row: Issue) -> None:
     reference = view_of(session, row).supplements
     if reference is None:
         return
-    first = since.numbered(session, reference)
+    first = queries.numbered(session, reference)
     if first.published_at is None:
         raise Conflict(say("Publish %(reference)s first: this supplement has its text.", reference=reference))
-    for one in takewhile(lambda one: one.id != row.id, since.supplements(session, first)):
+    for one in takewhile(lambda one: one.id != row.id, queries.supplements(session, first)):
         if one.state is IssueState.sealed:
             raise Conflict(
                 say(
@@ -279,7 +279,7 @@ def references(session: Session, act: Act) -> tuple[Reference, ...]:
     require(act, Permission.issue_read)
     query = sa.select(Issue.id, Issue.letter_id, Issue.reference, Issue.state)
     if not act.is_staff:
-        query = query.where(Issue.round_id.in_(counting.rounds_on_roll(session, act.member_id or "")))
+        query = query.where(Issue.round_id.in_(tally.rounds_on_roll(session, act.member_id or "")))
     return tuple(
         Reference(one, letter_id, text, state.value) for one, letter_id, text, state in session.execute(query)
     )
@@ -376,7 +376,7 @@ def archived_subject(issue_id: str, number: int) -> str:
 
 
 def _register_entry(session: Session, row: Issue, found: Edition) -> RegisterEntry:
-    after = since.sequel_of(session, row, found.edition)
+    after = queries.sequel_of(session, row, found.edition)
     withdrawn = of_edition(session, row, found.edition) if after.gone else Withdrawn()
     return RegisterEntry(
         row.id, row.reference, found.edition, row.state.value, row.end_reason, found.projection,
@@ -435,11 +435,11 @@ def sequel(session: Session, act: Act, *, issue_id: str, name: str) -> Sequel:
     """What the holder of an edition is told of the time since; for staff. `NotFound` until it is sealed."""
     require(act, Permission.record_read)
     edition(session, act, issue_id=issue_id, name=name)
-    return since.sequel_of(session, session.get_one(Issue, issue_id), name)
+    return queries.sequel_of(session, session.get_one(Issue, issue_id), name)
 
 
 def _page(session: Session, row: Issue, projection: Mapping[str, Any]) -> PublicLetterPage:
-    withdrawn, after = of_edition(session, row, "public"), since.sequel_of(session, row, "public")
+    withdrawn, after = of_edition(session, row, "public"), queries.sequel_of(session, row, "public")
     return PublicLetterPage(projection, view_of(session, row), withdrawn, after)
 
 
@@ -465,9 +465,7 @@ def _public(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
 
 def _require_reader(session: Session, act: Act, row: Issue) -> None:
     require(act, Permission.issue_read)
-    if not act.is_staff and act.member_id not in {
-        one.member_id for one in counting.roll(session, row.round_id)
-    }:
+    if not act.is_staff and act.member_id not in {one.member_id for one in tally.roll(session, row.round_id)}:
         raise NotFound
 
 

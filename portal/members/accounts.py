@@ -7,13 +7,13 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.core.actor import Act, Permission, Role, about_of, require
+from portal.core.errors import Conflict, Forbidden, NotFound
+from portal.core.i18n.messages import say
 from portal.identity import service as identity
-from portal.kernel.act import Act, Permission, Role, about_of, require
-from portal.kernel.errors import Conflict, Forbidden, NotFound
-from portal.kernel.sentence import say
-from portal.members.model import Seat
-from portal.members.seats import seats_of
-from portal.members.values import SeatView
+from portal.members.dto import SeatView
+from portal.members.models import Seat
+from portal.members.seats.service import seats_of
 
 
 @dataclass(frozen=True)

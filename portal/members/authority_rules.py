@@ -9,9 +9,9 @@ from datetime import date, datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from portal.kernel.act import Role
-from portal.kernel.errors import Problem
-from portal.kernel.sentence import Sentence, say
+from portal.core.actor import Role
+from portal.core.errors import Problem
+from portal.core.i18n.messages import Sentence, say
 
 BINDING: Final = frozenset({Role.signatory, Role.officer})
 """Roles whose holder's name stands under what it decides."""

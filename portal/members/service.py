@@ -10,24 +10,7 @@ from portal.members.accounts import (
     forget_factors,
     get_account,
 )
-from portal.members.authority import (
-    Upload,
-    add_evidence,
-    ask_about_authority,
-    authority_record,
-    claim_authority,
-    claims_after,
-    claims_of_seat,
-    count_waiting,
-    get_claim,
-    hold_seat,
-    read_evidence,
-    refuse_authority,
-    verify_authority,
-    waiting_claims,
-    withdraw_authority,
-)
-from portal.members.authority_mail import is_ending, warn
+from portal.members.affiliates import add_sister, remove_sister, sister_people, sisters
 from portal.members.authority_rules import (
     KIND_WORDS,
     AuthorityKind,
@@ -35,13 +18,42 @@ from portal.members.authority_rules import (
     Standing,
     kinds_for,
 )
-from portal.members.finding import find_members, find_people, seats_of_people, with_signatory
-from portal.members.handover import hand_over
-from portal.members.handover import pending as pending_successor
-from portal.members.importing import import_members, plan_import
-from portal.members.invitation_lines import MAX_BYTES as MOST_BYTES
-from portal.members.invitation_lines import InvitationLine, read_invitation_lines, text_of_file
-from portal.members.invitations import (
+from portal.members.dto import (
+    ROLE_WORDS,
+    Accepted,
+    AssociationView,
+    ClaimView,
+    EvidenceView,
+    InvitationView,
+    MemberView,
+    Recipient,
+    RollMember,
+    SeatView,
+)
+from portal.members.invitations.bulk import MANY, Plan, PlannedInvitation, invite_many, plan_invitations
+from portal.members.invitations.bulk_parser import MAX_BYTES as MOST_BYTES
+from portal.members.invitations.bulk_parser import InvitationLine, read_invitation_lines, text_of_file
+from portal.members.invitations.handover import hand_over
+from portal.members.invitations.handover import pending as pending_successor
+from portal.members.invitations.referrals import (
+    invitation_tasks,
+    invite_named,
+    parts_named,
+    redirect_invitation,
+    set_aside,
+)
+from portal.members.invitations.reminders import (
+    ADDRESS,
+    correct_address,
+    due_reminders,
+    get_invitation,
+    remind_due,
+    send_reminder,
+    set_reminders,
+)
+from portal.members.invitations.schedule import VOTE_LAST_DAY, read_days, vote_most, vote_schedule
+from portal.members.invitations.schedule import schedule as reminder_days
+from portal.members.invitations.service import (
     accept_invitation,
     create_first_administrator,
     decline_invitation,
@@ -52,26 +64,10 @@ from portal.members.invitations import (
     resend_invitation,
     revoke_invitation,
 )
-from portal.members.many import MANY, Plan, PlannedInvitation, invite_many, plan_invitations
-from portal.members.merging import Earlier, earlier_entries, where_now
-from portal.members.naming import OrderRule
-from portal.members.pursuing import (
-    ADDRESS,
-    correct_address,
-    due_reminders,
-    get_invitation,
-    remind_due,
-    send_reminder,
-    set_reminders,
-)
-from portal.members.redirecting import (
-    invitation_tasks,
-    invite_named,
-    parts_named,
-    redirect_invitation,
-    set_aside,
-)
-from portal.members.registry import (
+from portal.members.member_merge import Earlier, earlier_entries, where_now
+from portal.members.names import OrderRule
+from portal.members.registry.importer import import_members, plan_import
+from portal.members.registry.service import (
     Duplicate,
     association,
     categories,
@@ -92,9 +88,33 @@ from portal.members.registry import (
     taken_names,
     with_merged,
 )
-from portal.members.reminders import VOTE_LAST_DAY, read_days, vote_most, vote_schedule
-from portal.members.reminders import schedule as reminder_days
-from portal.members.seats import (
+from portal.members.registry.spreadsheet import (
+    MemberRow,
+    MembersRead,
+    member_row,
+    read_members_csv,
+    write_members_csv,
+)
+from portal.members.search import find_members, find_people, seats_of_people, with_signatory
+from portal.members.seats.authority import (
+    Upload,
+    add_evidence,
+    ask_about_authority,
+    authority_record,
+    claim_authority,
+    claims_after,
+    claims_of_seat,
+    count_waiting,
+    get_claim,
+    hold_seat,
+    read_evidence,
+    refuse_authority,
+    verify_authority,
+    waiting_claims,
+    withdraw_authority,
+)
+from portal.members.seats.authority_emails import is_ending, warn
+from portal.members.seats.service import (
     add_seat,
     choose_seat,
     end_seat,
@@ -108,26 +128,6 @@ from portal.members.seats import (
     seat,
     seat_for_session,
     seats_of,
-)
-from portal.members.sisters import add_sister, remove_sister, sister_people, sisters
-from portal.members.tables import (
-    MemberRow,
-    MembersRead,
-    member_row,
-    read_members_csv,
-    write_members_csv,
-)
-from portal.members.values import (
-    ROLE_WORDS,
-    Accepted,
-    AssociationView,
-    ClaimView,
-    EvidenceView,
-    InvitationView,
-    MemberView,
-    Recipient,
-    RollMember,
-    SeatView,
 )
 
 __all__ = [

@@ -11,12 +11,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.kernel.act import Act, Role
-from portal.kernel.errors import NotFound, Refused
-from portal.kernel.sentence import say
-from portal.kernel.states import move
+from portal.core.actor import Act, Role
+from portal.core.errors import NotFound, Refused
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
 from portal.notifications import dsn
-from portal.notifications.model import MESSAGE_MOVES, Message, MessageState
+from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 
 _ID: Final = re.compile(r"[0-9a-f]{32}")
 

@@ -29,17 +29,17 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.config import LOOPBACK, Settings
+from portal.core.actor import Act, system_act
+from portal.core.i18n.dates import Style, write_instant
+from portal.core.i18n.messages import say, say_n, text_in
+from portal.core.i18n.salutations import salutation
+from portal.core.paths import TEMPLATES_DIR
+from portal.core.state_machine import move
 from portal.jobs.queue import delay
-from portal.kernel.act import Act, system_act
-from portal.kernel.addressing import salutation
-from portal.kernel.dates import Style, write_instant
-from portal.kernel.paths import TEMPLATES_DIR
-from portal.kernel.sentence import say, say_n, text_in
-from portal.kernel.states import move
 from portal.notifications import headers, mailer
 from portal.notifications.dsn import without_secrets
 from portal.notifications.mailer import Backend, Mailer, NotNow, Reader, Rejected, configure
-from portal.notifications.model import MESSAGE_MOVES, Message, MessageState
+from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 
 __all__ = [
     "InboxMailer", "Mailer", "SmtpMailer", "configure", "deliver_due", "is_waiting", "mailer_for", "written",

@@ -13,7 +13,7 @@ from typing import Any, Protocol
 
 from cryptography.fernet import InvalidToken
 
-from portal.kernel.box import Secrets, box
+from portal.core.encryption import Secrets, box
 
 
 class Backend(Protocol):

@@ -14,13 +14,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
 from portal import db
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
 from portal.jobs.queue import Backlog
-from portal.kernel.act import Act, Permission, new_id, require
-from portal.kernel.errors import Conflict
-from portal.kernel.sentence import say
-from portal.kernel.states import move
 from portal.notifications import mailer
-from portal.notifications.model import MESSAGE_MOVES, Message, MessageState
+from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 
 PAGE = 100
 """Messages on one page of the staff's list."""
@@ -272,7 +272,7 @@ def outcomes(session: Session, *, keys: Iterable[str]) -> Mapping[str, Outcome]:
     """What became of the messages with these keys (a room's own); unknown ones are left out."""
     wanted = list(keys)
     found: dict[str, Outcome] = {}
-    for start in range(0, len(wanted), 500):  # as `portal.members.registry.members`
+    for start in range(0, len(wanted), 500):  # as `portal.members.registry.service.members`
         query = sa.select(Message.key, Message.state, Message.last_error)
         for key, state, error in session.execute(query.where(Message.key.in_(wanted[start : start + 500]))):
             found[key] = Outcome(state.value, error)

@@ -13,21 +13,22 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.config import Settings
-from portal.drafting import brief as briefs
-from portal.drafting import commenting, passages, proposing, shipped, wording
+from portal.core.actor import Act, Role, new_id, system_act
+from portal.core.errors import Refused
+from portal.core.i18n.messages import SOURCE, Sentence, say
 from portal.drafting import service as drafting
-from portal.drafting.audience import Audience
+from portal.drafting.composition import brief as briefs
+from portal.drafting.discussion import comments, passages, proposals
+from portal.drafting.text import edits
+from portal.drafting.visibility import Audience
+from portal.drafting.wizard import examples
 from portal.identity import service as identity
-from portal.kernel.act import Act, Role, new_id, system_act
-from portal.kernel.errors import Refused
-from portal.kernel.sentence import SOURCE, Sentence, say
-from portal.letters.house import House
+from portal.letters.installation import House
 from portal.members import service as members
-from portal.rehearsal import play
+from portal.rehearsal import scenario
 from portal.rehearsal.inputs import example_association, example_stills
-from portal.signoffs import quorum
 from portal.signoffs import service as signoffs
-from portal.web.local_access import is_local_installation
+from portal.signoffs.quorum import evaluation
 
 STAFF_EMAIL: Final = "sakura@alliance.example"
 OFFICER_EMAIL: Final = "makoto@alliance.example"
@@ -149,7 +150,7 @@ def _find_authenticator_emails(session: Session, act: Act) -> set[str]:
 
 
 def _has_demo_password(session: Session, person_id: str) -> bool:
-    return identity.has_published_password(session, person_id, play.PASSWORD)
+    return identity.has_published_password(session, person_id, scenario.PASSWORD)
 
 
 def fill(at: datetime, house: House) -> str:
@@ -167,22 +168,22 @@ def fill(at: datetime, house: House) -> str:
             )
         )
     example = example_association()
-    facts = briefs.read_toml(shipped.example("brief.toml", at.date()).encode(), "brief.toml")
+    facts = briefs.read_toml(examples.example("brief.toml", at.date()).encode(), "brief.toml")
     system = system_act(at - timedelta(days=20), "ja")
     seats = _association(system, house, example)
-    staff = play.acting(seats["staff"], at - timedelta(days=19))
+    staff = scenario.acting(seats["staff"], at - timedelta(days=19))
     rows, people = _members(staff, example)
-    campaign = play.set_up_campaign(staff, facts, [row["id"] for row in rows], "gojuon")
-    play.add_exhibits(staff, house, campaign.id, facts, example_stills())
+    campaign = scenario.set_up_campaign(staff, facts, [row["id"] for row in rows], "gojuon")
+    scenario.add_exhibits(staff, house, campaign.id, facts, example_stills())
     for number, row in enumerate(rows):
         _join(people.get(row["slug"]), row, campaign.id, at - timedelta(days=15, hours=-7 * number))
-    staff = play.acting(seats["staff"], at - timedelta(days=8))
-    revision = play.publish_draft(
+    staff = scenario.acting(seats["staff"], at - timedelta(days=8))
+    revision = scenario.publish_draft(
         staff, campaign.id, facts, "最初の版です。ご意見をお寄せください。/ First revision; please comment."
     )
     _discuss(people, seats["staff"], revision, at)
-    round_ = _open(play.acting(seats["staff"], at - timedelta(days=6)), revision, at)
-    at_the_vote = play.acting(seats["staff"], at - timedelta(days=6))
+    round_ = _open(scenario.acting(seats["staff"], at - timedelta(days=6)), revision, at)
+    at_the_vote = scenario.acting(seats["staff"], at - timedelta(days=6))
     db.run(
         campaigns.move_stage,
         at_the_vote,
@@ -190,17 +191,19 @@ def fill(at: datetime, house: House) -> str:
         stage=campaigns.Stage.letter,
         reason="個別の申入れに回答がないため。/ Single requests went unanswered.",
     )
-    _invite_the_rest(play.acting(seats["staff"], at - timedelta(days=2)), rows)
+    _invite_the_rest(scenario.acting(seats["staff"], at - timedelta(days=2)), rows)
     for number, row in enumerate(rows):
         if row["state"] in {"signed", "declined"}:
             _answer(
-                play.acting(people[row["slug"]], at - timedelta(days=5, hours=-17 * number)), row, round_.id
+                scenario.acting(people[row["slug"]], at - timedelta(days=5, hours=-17 * number)),
+                row,
+                round_.id,
             )
     return campaign.id
 
 
 def _association(system: Act, house: House, example: Mapping[str, Any]) -> dict[str, members.SeatView]:
-    play.set_up_association(system, house, example["association"])
+    scenario.set_up_association(system, house, example["association"])
     return {
         row["key"]: _seat(system, None, row, [Role(role) for role in row["roles"]])
         for row in example["people"]
@@ -216,7 +219,7 @@ def _seat(act: Act, member_id: str | None, row: Mapping[str, Any], roles: list[R
         email=row["email"],
         name=row["name"],
         language=language,
-        password=play.PASSWORD,
+        password=scenario.PASSWORD,
     )
     db.run(identity.give_app, act, person_id=person.id)
     return db.run(
@@ -269,11 +272,11 @@ def _invite_the_rest(staff: Act, rows: list[dict[str, Any]]) -> None:
 def _join(seat: members.SeatView | None, row: Mapping[str, Any], campaign_id: str, at: datetime) -> None:
     if seat is None or row["state"] not in _TOOK_PART:
         return
-    act = play.acting(seat, at)
+    act = scenario.acting(seat, at)
     db.run(campaigns.answer, act, campaign_id=campaign_id, member_id=row["id"], join=True)
     if row["state"] in _GAVE_WORKS:
-        play.give_works(
-            play.acting(seat, at + timedelta(hours=20)), campaign_id, _list(row["works"]), "works.csv"
+        scenario.give_works(
+            scenario.acting(seat, at + timedelta(hours=20)), campaign_id, _list(row["works"]), "works.csv"
         )
 
 
@@ -297,8 +300,8 @@ def _discuss(
 ) -> None:
     """A member asked something and has its answer; another proposes words that nobody has decided on."""
     asked = db.run(
-        commenting.comment,
-        play.acting(people["takahashi"], at - timedelta(days=7)),
+        comments.comment,
+        scenario.acting(people["takahashi"], at - timedelta(days=7)),
         revision_id=revision.id,
         language="ja",
         place=("facts", "p2"),
@@ -307,8 +310,8 @@ def _discuss(
         audience=Audience.staff,
     )
     db.run(
-        commenting.answer,
-        play.acting(staff, at - timedelta(days=7, hours=-3)),
+        comments.answer,
+        scenario.acting(staff, at - timedelta(days=7, hours=-3)),
         comment_id=asked.id,
         text="証拠一覧に記載します。/ The list of exhibits will say so.",
         audience=Audience.participants,
@@ -316,11 +319,11 @@ def _discuss(
     place, was, better = ("finding", "p1"), "説明が困難", "合理的な説明が困難"
     source = passages.passage(revision.document, "ja", place).source
     db.run(
-        proposing.propose,
-        play.acting(people["ginga"], at - timedelta(days=1)),
+        proposals.propose,
+        scenario.acting(people["ginga"], at - timedelta(days=1)),
         revision_id=revision.id,
         language="ja",
-        changes=[wording.reworded(place, source, source.replace(was, better))],
+        changes=[edits.reworded(place, source, source.replace(was, better))],
         reason="断定を避けるため。/ So that it claims no more than we know.",
         audience=Audience.staff,
     )
@@ -328,7 +331,7 @@ def _discuss(
 
 def _open(staff: Act, revision: drafting.RevisionView, at: datetime) -> signoffs.RoundView:
     """Two thirds of the roll, among them at least one publisher; eight days from now."""
-    rule = quorum.parse_rule(
+    rule = evaluation.parse_rule(
         {
             "kind": "all",
             "of": [
@@ -349,7 +352,7 @@ def _open(staff: Act, revision: drafting.RevisionView, at: datetime) -> signoffs
 def _answer(act: Act, row: Mapping[str, Any], round_id: str) -> None:
     if row["state"] == "signed":
         naming, listing = _CONSENTS.get(row["slug"], ("public", "public"))
-        play.approve(act, round_id, naming=naming, listing=listing)
+        scenario.approve(act, round_id, naming=naming, listing=listing)
         return
     ballot = db.read(signoffs.ballot, act, round_id=round_id)
     db.run(
@@ -357,14 +360,14 @@ def _answer(act: Act, row: Mapping[str, Any], round_id: str) -> None:
         act,
         round_id=round_id,
         decision="decline",
-        shown=play.shown(ballot, act),
+        shown=scenario.shown(ballot, act),
         key=new_id(),
         reason="他の手続を優先するため。/ We pursue this in another way.",
     )
 
 
 def _describe_sign_in(settings: Settings) -> list[Sentence]:
-    if not is_local_installation(settings):
+    if not settings.is_local_without_proxy:
         return [
             say(
                 "The demo sign-in works only on this computer. "
@@ -376,7 +379,7 @@ def _describe_sign_in(settings: Settings) -> list[Sentence]:
         say(
             "To try the ordinary sign-in: %(email)s, password “%(password)s”, codes at %(url)s",
             email=STAFF_EMAIL,
-            password=play.PASSWORD,
+            password=scenario.PASSWORD,
             url=f"{settings.base_url}/inbox/authenticator",
         ),
     ]

@@ -11,16 +11,16 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from portal.drafting import brief as briefs
-from portal.drafting import shipped
-from portal.drafting.compose import compose
-from portal.kernel.errors import Invalid, Problem
-from portal.kernel.sentence import Sentence, say
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import Sentence, say
+from portal.drafting.composition import brief as briefs
+from portal.drafting.composition.composer import compose
+from portal.drafting.wizard import examples
+from portal.lib.pdf.text.font_fallback import check_text
 from portal.members import service as members
-from portal.paper.fonts import check_text
-from portal.signoffs import quorum
-from portal.works import tables
-from portal.works.columns import TITLES, Column
+from portal.signoffs.quorum import evaluation
+from portal.works.fields.columns import TITLES, Column
+from portal.works.formats import spreadsheet
 
 EXAMPLE: Final = Path(__file__).resolve().parent / "example"
 SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv")
@@ -96,7 +96,7 @@ def _brief(path: Path | None) -> briefs.Brief:
     """The brief, one from which a letter can be composed; None: the one that ships with the portal."""
     unusable, today = say("The brief cannot be used; nothing was done."), datetime.now(UTC).date()
     try:
-        data = shipped.example("brief.toml", today).encode() if path is None else _bytes(path)
+        data = examples.example("brief.toml", today).encode() if path is None else _bytes(path)
         facts = briefs.read_toml(data, str(path or "brief.toml"))
     except Invalid as error:
         raise Invalid(error.problems, unusable) from error
@@ -115,11 +115,11 @@ def _rule(text: str, codes: list[str]) -> dict[str, Any]:
     unusable = say("The quorum rule cannot be used; nothing was done.")
     data = _bytes(path) if is_file else b""
     try:
-        rule = quorum.parse_rule_file(data, str(path)) if is_file else quorum.parse_rule(text)
+        rule = evaluation.parse_rule_file(data, str(path)) if is_file else evaluation.parse_rule(text)
     except Invalid as error:
         raise Invalid(error.problems, unusable) from error
     try:
-        quorum.bind_members(rule, {code: code for code in codes})
+        evaluation.bind_members(rule, {code: code for code in codes})
     except Invalid as error:
         problems = [
             Problem(f"{path}, {one.where}" if is_file else one.where, one.sentence) for one in error.problems
@@ -166,12 +166,12 @@ def _lists(folder: Path, codes: list[str]) -> dict[str, Path]:
 
 def _list_problems(path: Path) -> list[Problem]:
     try:
-        read = tables.read(_bytes(path))
-    except tables.ReadError as error:
+        read = spreadsheet.read(_bytes(path))
+    except spreadsheet.ReadError as error:
         where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
         return [Problem(where, error.sentence)]
     if not read.mapping.names_title:  # a guess would be for somebody to look at
-        return [Problem(str(path), tables.NO_TITLES)]
+        return [Problem(str(path), spreadsheet.NO_TITLES)]
     problems = [
         Problem(f"{path}, line {one.line}, column {one.column}", one.sentence) for one in read.problems
     ]

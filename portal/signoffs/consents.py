@@ -14,9 +14,9 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
-from portal.kernel.digest import digest_of
-from portal.kernel.errors import Invalid, Problem
-from portal.kernel.sentence import Sentence, say
+from portal.core.digest import digest_of
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import Sentence, say
 
 
 class Naming(StrEnum):

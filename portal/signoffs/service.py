@@ -12,14 +12,35 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission, require
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.messages import say
 from portal.drafting import service as drafting
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.errors import Conflict, NotFound
-from portal.kernel.sentence import say
-from portal.signoffs import counting, receipts
-from portal.signoffs.acts import answer_reservation, lift_reservation, receipt_of, sign, withdraw
-from portal.signoffs.amended import Bearing
-from portal.signoffs.counting import (
+from portal.signoffs import tally as signoff_tally
+from portal.signoffs.amendment_rules import Bearing
+from portal.signoffs.answers.preparation import Prepared, prepare, two_people
+from portal.signoffs.answers.preparation import latest as latest_prepared
+from portal.signoffs.answers.service import answer_reservation, lift_reservation, receipt_of, sign, withdraw
+from portal.signoffs.countersign import Signing, countersign, refuse, signing_as
+from portal.signoffs.dto import Extension, Frozen, ReceiptView, ReminderView, RollLine, RoundView, SignoffView
+from portal.signoffs.models import Decision, RollEntry, Round, RoundState, Signoff, Visibility
+from portal.signoffs.quorum.evaluation import Tally, Verdict
+from portal.signoffs.receipts import document
+from portal.signoffs.receipts.document import Shown
+from portal.signoffs.rounds.closing import (
+    abandon_letter,
+    cancel_round,
+    close_due,
+    close_due_rounds,
+    close_round,
+    freeze_for_issue,
+)
+from portal.signoffs.rounds.extension import early_demands, extend_round, extensions, show_less
+from portal.signoffs.rounds.opening import open_round
+from portal.signoffs.rounds.preview import Outlook, Seen, Terms, outlook
+from portal.signoffs.rounds.reminders import reminders
+from portal.signoffs.rounds.what_if import suppose
+from portal.signoffs.tally import (
     carried_round,
     history,
     roll,
@@ -30,34 +51,6 @@ from portal.signoffs.counting import (
     verdict,
     waiting,
     withdrawn_since,
-)
-from portal.signoffs.extending import early_demands, extend_round, extensions, show_less
-from portal.signoffs.model import Decision, RollEntry, Round, RoundState, Signoff, Visibility
-from portal.signoffs.officers import Signing, countersign, refuse, signing_as
-from portal.signoffs.opening import open_round
-from portal.signoffs.outlook import Outlook, Seen, Terms, outlook
-from portal.signoffs.preparing import Prepared, prepare, two_people
-from portal.signoffs.preparing import latest as latest_prepared
-from portal.signoffs.quorum import Tally, Verdict
-from portal.signoffs.receipts import Shown
-from portal.signoffs.reminding import reminders
-from portal.signoffs.rounds import (
-    abandon_letter,
-    cancel_round,
-    close_due,
-    close_due_rounds,
-    close_round,
-    freeze_for_issue,
-)
-from portal.signoffs.supposing import suppose
-from portal.signoffs.values import (
-    Extension,
-    Frozen,
-    ReceiptView,
-    ReminderView,
-    RollLine,
-    RoundView,
-    SignoffView,
 )
 
 __all__ = [
@@ -168,12 +161,12 @@ def get_round(session: Session, act: Act, *, round_id: str) -> RoundView:
     row = round_row(session, round_id)
     if not act.is_staff and db.row(session, RollEntry, round_id, act.member_id or "") is None:
         raise NotFound
-    return counting.round_view(session, row, reader=None if act.is_staff else act.member_id)
+    return signoff_tally.round_view(session, row, reader=None if act.is_staff else act.member_id)
 
 
 def round_by_id(session: Session, round_id: str) -> RoundView:
     """A round, for other rooms (no access check)."""
-    return counting.round_view(session, round_row(session, round_id))
+    return signoff_tally.round_view(session, round_row(session, round_id))
 
 
 def rounds_of_campaign(session: Session, act: Act, *, campaign_id: str) -> tuple[RoundView, ...]:
@@ -185,7 +178,7 @@ def rounds_of_campaign(session: Session, act: Act, *, campaign_id: str) -> tuple
     found: list[RoundView] = []
     if act.is_staff:
         for letter in drafting.letters_of(session, act, campaign_id=campaign_id):
-            found += counting.rounds_of(session, letter.id)
+            found += signoff_tally.rounds_of(session, letter.id)
     elif act.member_id is not None:
         found = [one for one in _of_member(session, act.member_id) if one.campaign_id == campaign_id]
     return tuple(sorted(found, key=lambda one: one.opened_at, reverse=True))
@@ -197,19 +190,19 @@ def ballot(session: Session, act: Act, *, round_id: str) -> MemberBallot:
     entry = db.row(session, RollEntry, round_id, act.member_id or "")
     if entry is None:
         raise NotFound
-    acts = counting.history(session, round_id, entry.member_id)
+    acts = signoff_tally.history(session, round_id, entry.member_id)
     stands = acts[-1] if acts and acts[-1].voice is not None else None
     names: list[Mapping[str, str]] = []
     if view.visibility is Visibility.names:
-        stand = counting.standing(session, round_id, act.at)
+        stand = signoff_tally.standing(session, round_id, act.at)
         named = {one.member_id for one in stand.values() if one.is_public}
-        names = [line.names for line in counting.roll(session, round_id) if line.member_id in named]
+        names = [line.names for line in signoff_tally.roll(session, round_id) if line.member_id in named]
     return MemberBallot(
         view,
-        counting.roll_line(entry),
+        signoff_tally.roll_line(entry),
         acts,
         stands,
-        None if view.visibility is Visibility.nothing else counting.tally(session, round_id, act.at),
+        None if view.visibility is Visibility.nothing else signoff_tally.tally(session, round_id, act.at),
         tuple(names),
         _signed_before(session, view.letter_id, entry.member_id, view.number),
         stands is not None and _is_stale(session, act, view, stands),
@@ -217,7 +210,11 @@ def ballot(session: Session, act: Act, *, round_id: str) -> MemberBallot:
 
 
 def _is_stale(session: Session, act: Act, view: RoundView, stands: SignoffView) -> bool:
-    how = counting.bearings(session, view.id, {stands.member_id: stands}, act.at) if view.amendments else {}
+    how = (
+        signoff_tally.bearings(session, view.id, {stands.member_id: stands}, act.at)
+        if view.amendments
+        else {}
+    )
     return how.get(stands.member_id) is Bearing.stale
 
 
@@ -246,7 +243,9 @@ def _signed_before(
         .order_by(Round.number.desc(), Signoff.sequence.desc())
         .limit(1)
     )
-    return None if signed is None else counting.text_of(session, letter_id, signed["shown"]["revision"]).id
+    return (
+        None if signed is None else signoff_tally.text_of(session, letter_id, signed["shown"]["revision"]).id
+    )
 
 
 def receipt(session: Session, act: Act, *, signoff_id: str) -> ReceiptView:
@@ -261,7 +260,7 @@ def receipt(session: Session, act: Act, *, signoff_id: str) -> ReceiptView:
 def proof_text(session: Session, act: Act, *, signoff_id: str) -> str | None:
     """The log proof (C2SP tlog-proof) of an act; None until a checkpoint covers it (some seconds)."""
     receipt(session, act, signoff_id=signoff_id)
-    proof = log.proof_for(session, receipts.LOGGED, signoff_id)
+    proof = log.proof_for(session, document.LOGGED, signoff_id)
     return None if proof is None else proof.text()
 
 
@@ -271,13 +270,15 @@ def proof_document(session: Session, act: Act, *, signoff_id: str, vkey: str) ->
     None until a checkpoint covers the entry (some seconds), or once its salt was erased.
     """
     view = receipt(session, act, signoff_id=signoff_id)
-    proof = log.proof_for(session, receipts.LOGGED, signoff_id, vkey=vkey)
-    opening = log.opening(session, receipts.LOGGED, signoff_id)
+    proof = log.proof_for(session, document.LOGGED, signoff_id, vkey=vkey)
+    opening = log.opening(session, document.LOGGED, signoff_id)
     if proof is None or opening is None:
         return None
     letter_id = view.signoff.act["round"]["letter"]
-    text = drafting.revision_of(session, counting.text_of(session, letter_id, view.signoff.text).id).document
-    return receipts.proof_document(
+    text = drafting.revision_of(
+        session, signoff_tally.text_of(session, letter_id, view.signoff.text).id
+    ).document
+    return document.proof_document(
         view.document, text=text.as_json(), proof=proof.text(), opening=opening, vkey=vkey
     )
 
@@ -315,7 +316,7 @@ def keeps_in(session: Session, act: Act, *, campaign_id: str) -> RoundView | Non
 
 def _signs(session: Session, act: Act, view: RoundView, member_id: str) -> bool:
     """Whether the letter of a carried vote would go out with this member's approval."""
-    stand = counting.standing(session, view.id, act.at).get(member_id) if view.leads_to_letter else None
+    stand = signoff_tally.standing(session, view.id, act.at).get(member_id) if view.leads_to_letter else None
     return stand is not None and stand.approves
 
 
@@ -332,7 +333,7 @@ def _on_roll(session: Session, member_id: str, *which: sa.ColumnElement[bool]) -
         .where(RollEntry.member_id == member_id, *which)
         .order_by(Round.deadline)
     )
-    return tuple(counting.round_view(session, row, reader=member_id) for row in rows)
+    return tuple(signoff_tally.round_view(session, row, reader=member_id) for row in rows)
 
 
 @db.once

@@ -17,8 +17,8 @@ from typing import Final
 from flask import Blueprint, Flask, Response, current_app, request, url_for
 from flask.typing import ResponseReturnValue
 
-from portal.kernel.errors import NotFound
-from portal.web.requests import public
+from portal.core.errors import NotFound
+from portal.web.access import public
 
 bp = Blueprint("assets", __name__)
 _VERSION = re.compile(r"rensho-[0-9a-f]{20}\.(css|js)")

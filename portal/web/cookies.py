@@ -16,7 +16,7 @@ from flask import Flask, Request, Response, current_app
 from flask.sessions import SecureCookieSessionInterface, SessionMixin
 from sqlalchemy.exc import SQLAlchemyError
 
-from portal.kernel.errors import Refused
+from portal.core.errors import Refused
 
 log = logging.getLogger(__name__)
 

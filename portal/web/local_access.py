@@ -18,11 +18,6 @@ _FORWARDING_NAME_PARTS: Final = ("forwarded", "real-ip", "client-ip", "connectin
 _FORWARDING_NAMES: Final = frozenset({"via", "cdn-loop"})
 
 
-def is_local_installation(settings: Settings) -> bool:
-    """Return True if the base URL is a loopback address and no proxy is trusted."""
-    return settings.local and not settings.trusted_proxies
-
-
 def is_demo_available() -> bool:
     """Return True if this request may use the demo sign-in and see the demo's one-time codes."""
     return _get_settings().demo and _is_direct_local_request()
@@ -41,7 +36,7 @@ def _get_settings() -> Settings:
 
 def _is_direct_local_request() -> bool:
     # A proxy on the same machine also connects from loopback; only its headers give it away.
-    return is_local_installation(_get_settings()) and _is_loopback_peer() and not _has_forwarding_header()
+    return _get_settings().is_local_without_proxy and _is_loopback_peer() and not _has_forwarding_header()
 
 
 def _is_loopback_peer() -> bool:

@@ -18,17 +18,17 @@ from sqlalchemy.exc import SQLAlchemyError
 from werkzeug.exceptions import BadHost, HTTPException, MethodNotAllowed
 
 from portal import db
-from portal.files.place import OutOfReach
-from portal.kernel.errors import Busy, Invalid, Refused, TooMany, Unreachable
-from portal.kernel.sentence import LANGUAGES, SOURCE, Sentence, say
-from portal.web import events
-from portal.web.kept import kept
-from portal.web.requests import language, request_id
+from portal.core.errors import Busy, Invalid, Refused, TooMany, Unreachable
+from portal.core.i18n.messages import LANGUAGES, SOURCE, Sentence, say
+from portal.lib.storage.backend import OutOfReach
+from portal.web import security_log
+from portal.web.access import language, request_id
+from portal.web.form_recovery import kept
 
 log = logging.getLogger(__name__)
 
 REPORTS: Final = "/policy-reports"
-"""Where browsers say what the policy kept from happening (`portal.operations.violations`)."""
+"""Where browsers say what the policy kept from happening (`portal.ops.monitoring.csp_reports`)."""
 
 CONTENT_SECURITY_POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; "
@@ -247,4 +247,4 @@ def init(app: Flask) -> None:
     app.register_error_handler(Exception, _unexpected)
     app.after_request(_headers)
     app.after_request(_compress)
-    app.after_request(events.note)
+    app.after_request(security_log.note)

@@ -14,16 +14,19 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.errands import service as errands
-from portal.errands.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
-from portal.kernel.act import Act, Permission
-from portal.kernel.errors import Conflict, NotFound
-from portal.kernel.sentence import Sentence, say, say_n
+from portal.core.actor import Act, Permission
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.messages import Sentence, say, say_n
 from portal.members import service as members
-from portal.members.values import original_language
-from portal.works import lists, model, submissions, tables, tdmrep
-from portal.works.checking import Works
-from portal.works.stored import columns_of, json_rows
+from portal.members.dto import original_language
+from portal.tasks import service as tasks
+from portal.tasks.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
+from portal.works import models
+from portal.works.fields.validation import Works
+from portal.works.formats import spreadsheet, tdmrep
+from portal.works.lists import service as lists
+from portal.works.repository import columns_of, json_rows
+from portal.works.submissions import service as submissions
 
 EXPORT: Final = "works.export"
 
@@ -79,7 +82,7 @@ class Offered:
     @property
     def is_large(self) -> bool:
         """Whether a file of it is made by the worker."""
-        return self.count > tables.SMALL_ROWS
+        return self.count > spreadsheet.SMALL_ROWS
 
 
 @dataclass(frozen=True)
@@ -98,17 +101,17 @@ def offered(
 ) -> Offered:
     """How many works the files would have. Raises `NotFound` for another's list."""
     here: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
-    table: type[model.Work | model.SubmittedWork]
+    table: type[models.Work | models.SubmittedWork]
     if submission_id is None:
         lists.require_own(session, act, Permission.works_read, campaign_id, member_id)
         found = lists.find_list(session, campaign_id, member_id)
         list_id = found.id if found else ""
-        table, owner, count = model.Work, model.Work.list_id == list_id, lists.count_rows(session, list_id)
+        table, owner, count = models.Work, models.Work.list_id == list_id, lists.count_rows(session, list_id)
     else:
         counts = {one.id: one.count for one in submissions.history(session, act, **here)}
         if submission_id not in counts:
             raise NotFound
-        table, owner = model.SubmittedWork, model.SubmittedWork.submission_id == submission_id
+        table, owner = models.SubmittedWork, models.SubmittedWork.submission_id == submission_id
         count = counts[submission_id]
     # Canonical JSON says it in one way, and a text inside it has its quotation marks escaped.
     reserved = sa.type_coerce(table.details, sa.Text).contains('"reserved":true', autoescape=True)
@@ -140,13 +143,13 @@ def require_format(kind: str) -> None:
 # --- writing --------------------------------------------------------------------------------------
 
 
-def written(given: Content, kind: str, language: str, told: tables.Told = tables.silent) -> bytes:
+def written(given: Content, kind: str, language: str, told: spreadsheet.Told = spreadsheet.silent) -> bytes:
     """A file of this kind (a key of `FORMATS`). Raises `Conflict` where nothing would be in it."""
     if kind == "json":
         return write_json(given.rows)
     if kind == "tdmrep":
         return _write_reservations(given, language)
-    write = tables.write_xlsx if kind == "xlsx" else tables.write_csv
+    write = spreadsheet.write_xlsx if kind == "xlsx" else spreadsheet.write_csv
     return write(given.rows, language, told)
 
 
@@ -194,7 +197,7 @@ def ask_export(
     back = f"/campaigns/{campaign_id}/works"
     if submission_id is not None:
         back += f"/members/{member_id}?submission={submission_id}"
-    return errands.ask(
+    return tasks.ask(
         session,
         act,
         kind=EXPORT,

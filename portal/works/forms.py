@@ -21,11 +21,13 @@ from wtforms import (
 from wtforms.validators import InputRequired, Length, Optional, ValidationError
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
-from portal.web.requests import Form, language
-from portal.works import cells, readings
-from portal.works.claiming import NOT_OURS, Answer
-from portal.works.columns import Column
-from portal.works.rows import (
+from portal.web.access import Form, language
+from portal.works.claim_rules import NOT_OURS, Answer
+from portal.works.dto import OwnClaim
+from portal.works.fields import cell_parsers, readings
+from portal.works.fields.columns import Column
+from portal.works.fields.territories import written
+from portal.works.fields.work import (
     KIND_WORDS,
     LISTING_WORDS,
     RIGHT_WORDS,
@@ -35,9 +37,7 @@ from portal.works.rows import (
     in_cell,
     percent,
 )
-from portal.works.tables import harmless
-from portal.works.territories import written
-from portal.works.values import OwnClaim
+from portal.works.formats.spreadsheet import harmless
 
 
 class UploadForm(Form):
@@ -208,11 +208,11 @@ class ClaimForm(Form):
 
     def validate_share(self, field: StringField) -> None:
         """A share as people write it."""
-        _understood(cells.share, field)
+        _understood(cell_parsers.share, field)
 
     def validate_territories(self, field: StringField) -> None:
         """Countries by name or code."""
-        _understood(cells.territories, field)
+        _understood(cell_parsers.territories, field)
 
     def answer(self, row: WorkRow) -> Answer:
         """What was typed (and is valid); the term is that of the member's list, *row*."""
@@ -220,9 +220,9 @@ class ClaimForm(Form):
             return NOT_OURS
         return replace(
             Answer.of(row),
-            share=cells.share(self.share.data or ""),
+            share=cell_parsers.share(self.share.data or ""),
             rights=tuple(one for one in Right if one.value in self.rights.data),
-            territories=cells.territories(self.territories.data or ""),
+            territories=cell_parsers.territories(self.territories.data or ""),
         )
 
     @staticmethod
@@ -240,7 +240,7 @@ class ClaimForm(Form):
 def _understood(rule: Callable[[str], Any], field: StringField) -> None:
     try:
         rule(field.data or "")
-    except cells.Wrong as error:
+    except cell_parsers.Wrong as error:
         raise ValidationError(error.sentence.render(language())) from error
 
 

@@ -12,12 +12,12 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.kernel.act import Act
-from portal.works.checking import Works
-from portal.works.comparing import changed_fields, paired
-from portal.works.model import Submission, SubmittedWork, Work, WorkRemark, WorksList
-from portal.works.rows import WorkRow
-from portal.works.stored import row_of
+from portal.core.actor import Act
+from portal.works.fields.validation import Works
+from portal.works.fields.work import WorkRow
+from portal.works.matching.diff import changed_fields, paired
+from portal.works.models import Submission, SubmittedWork, Work, WorkRemark, WorksList
+from portal.works.repository import row_of
 
 
 @dataclass(frozen=True)

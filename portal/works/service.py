@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from portal.works.called import called
-from portal.works.changes import Changes, changes
-from portal.works.claims import (
+from portal.works.claims.emails import tell_of_claims
+from portal.works.claims.service import (
     answer_claims,
     claims,
     mark_joint,
@@ -15,8 +14,21 @@ from portal.works.claims import (
     settle,
     unsettled,
 )
-from portal.works.finding import INDEX, FoundWork, FoundWorks, find_works, indexer
-from portal.works.lists import (
+from portal.works.dto import (
+    Claim,
+    ListView,
+    NumberedRow,
+    OwnClaim,
+    Preview,
+    RowsPage,
+    ScheduleRow,
+    SubmissionView,
+    UploadView,
+)
+from portal.works.fields.work import KIND_WORDS, LISTING_WORDS, Kind, Listing, WorkRow
+from portal.works.formats.spreadsheet import ReadError, ReadResult, RowProblem, read
+from portal.works.lists.invalid_rows import to_mend, waiting_to_be_mended
+from portal.works.lists.service import (
     all_rows,
     delete_row,
     get_row,
@@ -27,10 +39,22 @@ from portal.works.lists import (
     undo_last,
     works_list,
 )
-from portal.works.mending import to_mend, waiting_to_be_mended
-from portal.works.model import ListState
+from portal.works.lists.uploads import (
+    confirm_upload,
+    discard_upload,
+    file_of,
+    keep_upload,
+    preview,
+    remember,
+    remembered,
+    sweep,
+)
+from portal.works.models import ListState
 from portal.works.remarks import Remark
-from portal.works.reviewing import (
+from portal.works.search.service import INDEX, FoundWork, FoundWorks, find_works, indexer
+from portal.works.submissions.changes import Changes, changes
+from portal.works.submissions.lookup import called
+from portal.works.submissions.review import (
     accept,
     accept_several,
     own_remarks,
@@ -39,8 +63,7 @@ from portal.works.reviewing import (
     return_,
     submitted_work,
 )
-from portal.works.rows import KIND_WORDS, LISTING_WORDS, Kind, Listing, WorkRow
-from portal.works.submissions import (
+from portal.works.submissions.service import (
     TELL,
     count_unreviewed,
     history,
@@ -54,29 +77,6 @@ from portal.works.submissions import (
     submitted_page,
     submitted_rows,
     what_would_be_submitted,
-)
-from portal.works.tables import ReadError, ReadResult, RowProblem, read
-from portal.works.telling import tell_of_claims
-from portal.works.uploads import (
-    confirm_upload,
-    discard_upload,
-    file_of,
-    keep_upload,
-    preview,
-    remember,
-    remembered,
-    sweep,
-)
-from portal.works.values import (
-    Claim,
-    ListView,
-    NumberedRow,
-    OwnClaim,
-    Preview,
-    RowsPage,
-    ScheduleRow,
-    SubmissionView,
-    UploadView,
 )
 
 __all__ = [

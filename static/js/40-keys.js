@@ -1,4 +1,4 @@
-// Keys that do something (portal/web/shortcuts.py). The list in the page's dialog is what is obeyed.
+// Keys that do something (portal/web/components/shortcuts.py). The list in the page's dialog is what is obeyed.
 // A key alone counts only while nothing is typed; with the box in the dialog all of them can be turned off.
 
 const dialog = document.getElementById("keys");

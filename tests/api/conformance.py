@@ -21,10 +21,10 @@ from pathlib import Path
 from flask import Flask
 from werkzeug.exceptions import HTTPException
 
-from portal.api.operations import KEY
+from portal.api.rest.operations import KEY
 from portal.api.v1 import OPERATIONS
-from portal.kernel.act import new_id
-from tests.api import ground
+from portal.core.actor import new_id
+from tests.api import scenario
 
 SLOW = 2.0
 """Seconds that no request of the long run may take."""
@@ -86,10 +86,10 @@ def _counting(app: Flask, counts: Counts):
 
 def _settings() -> str:
     """With values that mean something, mixed among those that are drawn."""
-    past, soon = ground.now().at, ground.now().at + timedelta(days=5)
-    known = {f"path.{part}": some for part, some in ground.things().items()}
+    past, soon = scenario.now().at, scenario.now().at + timedelta(days=5)
+    known = {f"path.{part}": some for part, some in scenario.things().items()}
     known |= {f"body.{name}": [past.isoformat()] for name in ("at", "captured_at", "received_at")}
-    known |= {"header.If-Match": ["*"], "body.deadline": [soon.isoformat()], "body.brief": [ground.brief()]}
+    known |= {"header.If-Match": ["*"], "body.deadline": [soon.isoformat()], "body.brief": [scenario.brief()]}
     known |= {"body.file.content": ["bmFtZSxjYXRlZ29yeQpLdW1vIFRveXMsZmlsbQo="], "body.rule": ["1", "2/3"]}
     lines = [
         f"[dictionaries.d{n}]\nvalues = {json.dumps(some, ensure_ascii=False)}"
@@ -102,11 +102,11 @@ def _settings() -> str:
 def run(app: Flask, folder: Path, counts: Counts, *options: str) -> subprocess.CompletedProcess[str]:
     """One run against *app* on loopback; *counts* grow."""
     (folder / "schemathesis.toml").write_text(_settings(), "utf-8")
-    with ground.served(_counting(app, counts)) as url:
+    with scenario.served(_counting(app, counts)) as url:
         done = subprocess.run(
             [
                 Path(sys.executable).with_name("schemathesis"), "run", f"{url}/api/v1/openapi.json", "--checks=all",
-                f"--header=Authorization: Bearer {ground.token().secret}", "--no-color", "--no-shrink",
+                f"--header=Authorization: Bearer {scenario.token().secret}", "--no-color", "--no-shrink",
                 "--generation-database=none", "--suppress-health-check=all", *options,
             ],
             cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=3_000, check=False,
@@ -119,7 +119,7 @@ def main(cases: str = "20000", url: str = "") -> int:
     counts, failed, seeds = Counts(), 0, count(1)
     logging.getLogger("portal.security").setLevel(logging.ERROR)
     with tempfile.TemporaryDirectory() as folder:
-        app = ground.filled(Path(folder), url)
+        app = scenario.filled(Path(folder), url)
         while counts.cases < int(cases) and not failed:
             done = run(
                 app,

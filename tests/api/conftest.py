@@ -6,16 +6,16 @@ import pytest
 
 from portal import db
 from portal.notifications import mailer
-from tests import again
-from tests.api import ground
-from tests.signed_in import vouch
-from tests.whole.proof import ProofingClient
+from tests.api import scenario
+from tests.application.html_checks import ProofingClient
+from tests.support import db_snapshots
+from tests.support.sessions import vouch
 
 
 @pytest.fixture(scope="session")
 def made_once(tmp_path_factory):
     folder, before = tmp_path_factory.mktemp("api"), mailer._mailer
-    app = ground.filled(folder)
+    app = scenario.filled(folder)
     app.testing, app.test_client_class = True, ProofingClient
     vouch(app)
     shutil.copytree(folder / "keys", folder / "keys-then")  # the log's key remembers what it has signed
@@ -30,7 +30,7 @@ def made_once(tmp_path_factory):
 def portal(made_once, database):
     app, folder, source, its_mailer = made_once
     mailer.configure(its_mailer)
-    again.filled(source.url, lambda: again.copy_all(source, database))
+    db_snapshots.filled(source.url, lambda: db_snapshots.copy_all(source, database))
     yield app
     shutil.copytree(folder / "keys-then", folder / "keys", dirs_exist_ok=True)
 
@@ -38,7 +38,7 @@ def portal(made_once, database):
 @pytest.fixture
 def api(portal):
     """A program of a case manager, with every scope."""
-    return ground.program(portal)
+    return scenario.program(portal)
 
 
 @pytest.fixture

@@ -7,13 +7,13 @@ import pytest
 from python_calamine import CalamineWorkbook
 
 from portal.api import client
-from tests.api import ground
+from tests.api import scenario
 
 
 @pytest.fixture
 def run(portal):
-    with ground.served(portal) as url:
-        usual = {"PORTAL_URL": url, "PORTAL_TOKEN": ground.token().secret, "LC_ALL": "C"}
+    with scenario.served(portal) as url:
+        usual = {"PORTAL_URL": url, "PORTAL_TOKEN": scenario.token().secret, "LC_ALL": "C"}
         yield lambda *words, **env: portal.test_cli_runner().invoke(
             args=["portal", "api", *words], env=usual | env, catch_exceptions=False
         )
@@ -21,7 +21,7 @@ def run(portal):
 
 def test_a_list_is_whole_in_every_format(run, monkeypatch):
     monkeypatch.setattr(client, "MOST", 5)
-    ids = ground.things()["member_id"]
+    ids = scenario.things()["member_id"]
     assert run("list-members", "-Hc", "id").stdout.split() == ids
     assert [one["id"] for one in json.loads(run("list-members", "--format=json").stdout)] == ids
     book = CalamineWorkbook.from_filelike(io.BytesIO(run("list-members", "--format=xlsx").stdout_bytes))
@@ -39,7 +39,7 @@ def test_a_list_is_whole_in_every_format(run, monkeypatch):
 
 
 def test_an_edit_keeps_the_rest_and_an_item_is_one_line(run):
-    campaign = ground.things()["campaign_id"][0]
+    campaign = scenario.things()["campaign_id"][0]
     before = run("get-campaign", campaign, "-Hc", "addressee").stdout
     assert (
         run("edit-campaign", campaign, "summary.en=a\tb\nc\\", "-Hc", "summary.en,addressee").stdout
@@ -48,19 +48,19 @@ def test_an_edit_keeps_the_rest_and_an_item_is_one_line(run):
 
 
 def test_a_file_goes_there_and_back_for_an_oauth_client(run, tmp_path):
-    made, clip = ground.token(client=True), tmp_path / "動画.bin"
+    made, clip = scenario.token(client=True), tmp_path / "動画.bin"
     env = {"PORTAL_CLIENT_ID": made.id, "PORTAL_TOKEN": made.secret}
     clip.write_bytes(bytes(range(256)))
     fields = "title.ja=動画", "captured_at=2025-10-01T09:00:00+09:00", f"file=@{clip}", "pictured:=false"
     exhibit, at = run(
-        "add-exhibit", ground.things()["campaign_id"][0], *fields, "-Hc", "id,captured_at", **env
+        "add-exhibit", scenario.things()["campaign_id"][0], *fields, "-Hc", "id,captured_at", **env
     ).stdout.split()
     assert at == "2025-10-01T00:00:00Z"
     assert run("download-exhibit", exhibit, **env).stdout_bytes == clip.read_bytes()
 
 
 def test_an_answer_that_is_lost_makes_nothing_twice(run, monkeypatch):
-    once, lost, before = client.Client._once, [], ground.things()["member_id"]
+    once, lost, before = client.Client._once, [], scenario.things()["member_id"]
 
     def lose_the_first(*given):
         lost.append(once(*given))
@@ -70,7 +70,7 @@ def test_an_answer_that_is_lost_makes_nothing_twice(run, monkeypatch):
 
     monkeypatch.setattr(client.Client, "_once", lose_the_first)
     made = run("create-member", "names.en=Kumo", "category=games", "-Hc", "id").stdout.strip()
-    assert ground.things()["member_id"] == [*before, made]
+    assert scenario.things()["member_id"] == [*before, made]
 
 
 def test_refusals_are_sentences_and_a_status(run, monkeypatch):

@@ -4,7 +4,7 @@ import pytest
 
 from tests.api import conformance
 from tests.conftest import empty_postgres
-from tests.tiers import SOAK
+from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(3600)]
 

@@ -8,29 +8,35 @@ import pytest
 from icalendar import Calendar
 from python_calamine import CalamineWorkbook
 
-from portal.api import exporting, grid
+from portal.api import exports
+from portal.api.rest import tabular
 from portal.api.v1 import OPERATIONS
-from portal.kernel.act import Role
-from portal.kernel.errors import Conflict
-from portal.rehearsal import play
-from tests.api import ground
-from tests.signed_in import client_for
-from tests.whole import afterwards
-from tests.whole.small import client_of, submit
+from portal.core.actor import Role
+from portal.core.errors import Conflict
+from portal.rehearsal import scenario
+from tests.api import scenario as api_scenario
+from tests.application import demo_after_issue
+from tests.application.small_app import client_of, submit
+from tests.support.sessions import client_for
 
 
 def test_every_list_is_a_table(portal, api):
     assert {name for name, one in OPERATIONS.items() if one.paging} == {
-        f"list_{name}" for name in (*exporting.TABLES, "works")
+        f"list_{name}" for name in (*exports.TABLES, "works")
     }
-    for submission in api.get(ground.address(OPERATIONS["list_submissions"])).json["items"][:2]:
+    for submission in api.get(api_scenario.address(OPERATIONS["list_submissions"])).json["items"][:2]:
         api.post(f"/api/v1/submissions/{submission['id']}/return", json={"reason": "One is missing."})
-        member = next(one for one in afterwards._signatories() if one.member_id == submission["member_id"])
-        play.give_works(
+        member = next(
+            one for one in demo_after_issue._signatories() if one.member_id == submission["member_id"]
+        )
+        scenario.give_works(
             member, submission["campaign_id"], b"title,kind,year\nHarbour Lights,film,2001\n", "works.csv"
         )
     api.post("/api/v1/members", json={"names": {"en": "=1+1"}, "category": "games"})
-    auditor, worker = client_of(portal, ground.colleague(Role.auditor)), portal.extensions["rensho-worker"]()
+    auditor, worker = (
+        client_of(portal, api_scenario.colleague(Role.auditor)),
+        portal.extensions["rensho-worker"](),
+    )
 
     def exported(table, kind):
         errand = submit(auditor, "/exports", table=table, kind=kind).location
@@ -39,7 +45,7 @@ def test_every_list_is_a_table(portal, api):
 
     found = {
         name: list(csv.DictReader(io.StringIO(exported(name, "csv").decode("utf-8-sig"))))
-        for name in exporting.TABLES
+        for name in exports.TABLES
     }
     assert [name for name, rows in found.items() if not rows] == []
     for name, table in (
@@ -49,7 +55,7 @@ def test_every_list_is_a_table(portal, api):
         ("authorities", "authority"),
         ("proposals", "letter_proposal"),
     ):
-        assert [len(found[name])] == ground.column(f"SELECT count(*) FROM {table}")
+        assert [len(found[name])] == api_scenario.column(f"SELECT count(*) FROM {table}")
     assert found["members"][-1]["names.en"] == "'=1+1"
     head, *rows = (
         CalamineWorkbook.from_filelike(io.BytesIO(exported("members", "xlsx")))
@@ -64,7 +70,7 @@ def test_every_list_is_a_table(portal, api):
 
 def test_a_sheet_cuts_nothing_silently():
     with pytest.raises(Conflict):
-        grid.file("xlsx", "log", ["content"], [["x" * 32_768]])
+        tabular.file("xlsx", "log", ["content"], [["x" * 32_768]])
 
 
 def subscribed(browser) -> str:
@@ -76,9 +82,9 @@ def test_a_calendar_has_the_deadlines_of_its_seat(portal, api):
         feed = portal.test_client().get(subscribed(client_for(portal, person_id)))
         return {one["UID"]: one for one in Calendar.from_ical(feed.data).events}
 
-    vote = api.get(f"/api/v1/rounds/{ground.things()['round_id'][-1]}").json
+    vote = api.get(f"/api/v1/rounds/{api_scenario.things()['round_id'][-1]}").json
     demands = api.get(f"/api/v1/campaigns/{vote['campaign_id']}/demands").json["items"]
-    found = events(next(afterwards._signatories()).person_id)
+    found = events(next(demo_after_issue._signatories()).person_id)
     assert found.pop(f"{vote['id']}@rensho").start.isoformat()[:19] == vote["deadline"][:19]
     assert (
         [str(one.start) for one in found.values()]
@@ -86,18 +92,18 @@ def test_a_calendar_has_the_deadlines_of_its_seat(portal, api):
         != []
     )
     assert all("期限" in one["SUMMARY"] for one in found.values())
-    asked = ground.column("SELECT member_id FROM participation WHERE state = 'invited'")[0]
-    assert events(ground.colleague(Role.viewer, member_id=asked).person_id) == {}
+    asked = api_scenario.column("SELECT member_id FROM participation WHERE state = 'invited'")[0]
+    assert events(api_scenario.colleague(Role.viewer, member_id=asked).person_id) == {}
 
 
 def test_a_calendars_address_opens_nothing_else_and_can_be_ended(portal):
-    browser, stranger = client_of(portal, ground.colleague()), portal.test_client()
+    browser, stranger = client_of(portal, api_scenario.colleague()), portal.test_client()
     old, new = subscribed(browser), subscribed(browser)
     assert [
-        stranger.get(one).status_code for one in (old, new, f"/calendar/{ground.token().secret}.ics")
+        stranger.get(one).status_code for one in (old, new, f"/calendar/{api_scenario.token().secret}.ics")
     ] == [404, 200, 404]
     assert (
-        ground.program(portal, new[len("/calendar/") : -len(".ics")]).get("/api/v1/members").status_code
+        api_scenario.program(portal, new[len("/calendar/") : -len(".ics")]).get("/api/v1/members").status_code
         == 401
     )
     submit(browser, "/calendar/end", on="/calendar")

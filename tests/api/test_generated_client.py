@@ -18,11 +18,11 @@ from authlib.integrations.requests_client import OAuth2Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.kernel.act import Role
-from portal.rehearsal import play
+from portal.core.actor import Role
+from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from tests.api import ground
-from tests.whole import afterwards
+from tests.api import scenario as api_scenario
+from tests.application import demo_after_issue
 
 pytestmark = pytest.mark.integration
 
@@ -36,8 +36,8 @@ def call(portal, tmp_path, monkeypatch):
     options = ["--path=openapi.json", "--config=settings.json", "--meta=none", "--fail-on-warning"]
     subprocess.run([generator, "generate", *options], cwd=tmp_path, check=True)
     monkeypatch.syspath_prepend(tmp_path)
-    made = ground.token(client=True)
-    with ground.served(portal) as url, OAuth2Session(made.id, made.secret) as oauth:
+    made = api_scenario.token(client=True)
+    with api_scenario.served(portal) as url, OAuth2Session(made.id, made.secret) as oauth:
         token = oauth.fetch_token(f"{url}/api/oauth/token")["access_token"]
         with importlib.import_module("rensho_client").AuthenticatedClient(
             f"{url}/api/v1", token=token
@@ -60,7 +60,7 @@ def file(name: str, text: str) -> dict[str, str]:
 
 
 def in_days(days: int) -> str:
-    return (ground.now().at + timedelta(days=days)).isoformat()
+    return (api_scenario.now().at + timedelta(days=days)).isoformat()
 
 
 def test_from_the_registry_to_the_response(portal, call):
@@ -71,7 +71,7 @@ def test_from_the_registry_to_the_response(portal, call):
         "campaigns.create_campaign",
         body={"title": {"en": "Again"}, "addressee": {"names": {"en": "Prompt Pictures"}}},
     )
-    people = list(islice(afterwards._signatories(), 3))
+    people = list(islice(demo_after_issue._signatories(), 3))
     assert (
         call(
             "campaigns.ask_members",
@@ -91,12 +91,12 @@ def test_from_the_registry_to_the_response(portal, call):
 
     for one, title in zip(people, ("Harbour", "Lantern", "Snowfield"), strict=True):
         db.run(campaigns.answer, one, campaign_id=campaign.id, member_id=one.member_id, join=True)
-        play.give_works(one, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
+        scenario.give_works(one, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
     for submission in call("works.list_submissions", campaign.id).items:
         assert call("works.accept_submission", submission.id).state == "accepted"
     assert [one.title for one in call("works.list_works", submission.id).items] == ["Snowfield"]
 
-    draft = call("letters.create_draft", campaign.id, body={"brief": ground.brief()})
+    draft = call("letters.create_draft", campaign.id, body={"brief": api_scenario.brief()})
     text = call("letters.get_text", draft.id).texts["en"].replace("Since then the", "Since then, the")
     copy = call("letters.edit_text", draft.id, body={"texts": {"en": text}}, if_match=call.etag)
     revision = call(
@@ -113,8 +113,8 @@ def test_from_the_registry_to_the_response(portal, call):
     assert later.deadline > vote.deadline
     assert not call("rounds.get_quorum", vote.id).reached
 
-    for one in islice(afterwards._signatories(), 2):
-        play.approve(one, vote.id)
+    for one in islice(demo_after_issue._signatories(), 2):
+        scenario.approve(one, vote.id)
     assert [one.decision for one in call("rounds.list_signoffs", vote.id).items] == [
         "approve",
         "approve",
@@ -122,13 +122,16 @@ def test_from_the_registry_to_the_response(portal, call):
     ]
     assert call("rounds.remind_round", vote.id).sent == 1
     assert call("rounds.close_round", vote.id).state == "carried"
-    officer = afterwards._staff(Role.officer)
+    officer = demo_after_issue._staff(Role.officer)
     frame = db.read(signoffs.get_round, officer, round_id=vote.id).frame_digest
     db.run(
         signoffs.countersign, officer, round_id=vote.id, revision_digest=revision.digest, frame_digest=frame
     )
-    play.issue(
-        ground.colleague(), draft.id, portal.extensions["rensho-house"], portal.extensions["rensho-worker"]()
+    scenario.issue(
+        api_scenario.colleague(),
+        draft.id,
+        portal.extensions["rensho-house"],
+        portal.extensions["rensho-worker"](),
     )
 
     (issue,) = call("letters.list_issues", campaign.id).items

@@ -4,11 +4,11 @@ import pytest
 from flask import Flask
 
 from portal import db
-from portal.api import tokens
-from portal.kernel.digest import digest_bytes
+from portal.api.auth import tokens
+from portal.core.digest import digest_bytes
+from tests.application.small_app import seated, submit
 from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
-from tests.correspondence.test_web import publish
-from tests.whole.small import seated, submit
+from tests.correspondence.test_views import publish
 
 
 @pytest.fixture
@@ -99,7 +99,7 @@ def test_registering_a_webhook(app: Flask, out: LetterOut) -> None:
     assert "https://hooks.example/rensho" in listed
     for url in ("http://hooks.example/", "http://127.0.0.1/", "file:///etc/passwd", ""):
         assert submit(admin, "/api/webhooks", url=url).status_code == 422
-    from portal.api import webhooks
+    from portal.api.webhooks import service as webhooks
 
     (endpoint,) = db.read(webhooks.endpoints, out.staff)
     assert endpoint.kinds == ("letters:letter:", "signoffs:")

@@ -6,10 +6,10 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.audit import model
+from portal.audit import models
 
 TABLES = [
-    getattr(model, name).__table__
+    getattr(models, name).__table__
     for name in ("LogEntry", "LogNode", "LogHead", "LogCheckpoint", "LogAttestation")
 ]
 

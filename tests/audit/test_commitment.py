@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.audit import commitment, log, merkle, recheck
+from portal.audit import commitment, integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
-from portal.kernel.act import Role, system_act
-from portal.kernel.errors import Forbidden
+from portal.core.actor import Role, system_act
+from portal.core.errors import Forbidden
 from tests.audit.test_log import forge
 from tests.conftest import make_act
 
@@ -36,7 +36,7 @@ def opening(kind=KIND, subject="subject-1"):
 
 
 def check(key=None):
-    return [str(one) for one in db.read(lambda s, _a: recheck.check(s, key), ACT).problems]
+    return [str(one) for one in db.read(lambda s, _a: integrity.check(s, key), ACT).problems]
 
 
 def test_an_entry_says_nothing_and_its_opening_all(database):

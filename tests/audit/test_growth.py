@@ -2,7 +2,7 @@
 
 from portal import db
 from portal.audit import log
-from tests.audit.test_web import write
+from tests.audit.test_views import write
 from tests.conftest import make_act
 
 

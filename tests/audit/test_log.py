@@ -12,11 +12,11 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.audit import log, merkle, recheck
+from portal.audit import integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
-from portal.audit.note import NoteError, TlogProof, open_checkpoint
-from portal.kernel.act import Role, system_act
-from portal.kernel.errors import Forbidden
+from portal.audit.signed_note import NoteError, TlogProof, open_checkpoint
+from portal.core.actor import Role, system_act
+from portal.core.errors import Forbidden
 from tests.audit.conftest import TABLES
 from tests.conftest import make_act
 
@@ -44,7 +44,7 @@ def all_entries(limit=500):
 
 
 def check(key=None):
-    return db.read(lambda session, _act: recheck.check(session, key), ACT)
+    return db.read(lambda session, _act: integrity.check(session, key), ACT)
 
 
 def proof(kind, subject):
@@ -102,7 +102,7 @@ def test_many_at_once_are_all_there_once(database, key):
     found = all_entries()
     assert [e.position for e in found] == list(range(80))
     assert len({e.subject for e in found}) == 80
-    assert check(key) == recheck.LogCheck(80, 0, ())
+    assert check(key) == integrity.LogCheck(80, 0, ())
 
 
 def test_order_in_a_transaction_is_the_order_of_saying(database):
@@ -195,7 +195,7 @@ def test_an_empty_log_can_be_signed_and_grows_from_there(database, key):
     assert db.run(sign, ACT, key=key).size == 0
     db.run(add, ACT, count=3)
     assert db.run(sign, ACT, key=key).size == 3
-    assert check(key) == recheck.LogCheck(3, 2, ())
+    assert check(key) == integrity.LogCheck(3, 2, ())
 
 
 def test_entries_of_the_same_transaction_are_not_signed_yet(database, key):
@@ -247,7 +247,7 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
 
 
 @pytest.mark.parametrize("during", ["portal.audit.keys.LogKey.last", "portal.audit.log.latest_checkpoint",
-                                    "portal.audit.recheck._count_problems"])  # fmt: skip
+                                    "portal.audit.integrity._count_problems"])  # fmt: skip
 def test_a_log_that_others_write_and_sign_meanwhile_is_sound(database, key, monkeypatch, during):
     """A node that starts, ``/readyz`` and ``portal doctor`` look while the portal is at work."""
     step, looker = pkgutil.resolve_name(during), threading.current_thread()
@@ -308,7 +308,7 @@ def test_the_recheck_finds_what_was_changed(database, key, statement, problem):
     for n in range(7):
         db.run(add, make_act(Role.counsel, at=AT + timedelta(seconds=n)), start=n)
     db.run(sign, ACT, key=key)
-    assert check(key) == recheck.LogCheck(7, 1, ())
+    assert check(key) == integrity.LogCheck(7, 1, ())
     forge(database, statement)
     found = [str(p) for p in check(key).problems]
     assert any(problem in p for p in found), found

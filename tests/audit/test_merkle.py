@@ -3,13 +3,13 @@
 import base64
 import json
 from hashlib import sha256
-from pathlib import Path
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.audit import merkle
+from portal.config import ROOT
 
 # --- the definition of RFC 6962 §2.1, written down as it stands -----------------------------------
 
@@ -158,7 +158,7 @@ def b64(text):
 
 
 def vectors(kind):
-    folder = Path(__file__).resolve().parents[3] / "shared" / "data" / "merkle" / kind
+    folder = ROOT.parent / "shared" / "data" / "merkle" / kind
     return sorted(folder.rglob("*.json"))
 
 

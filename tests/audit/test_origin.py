@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from portal.audit.keys import load_or_make_signer, settled_origin
-from portal.audit.note import NoteError, sign_checkpoint
+from portal.audit.signed_note import NoteError, sign_checkpoint
 
 
 def opened(folder: Path, wanted: str, *, insisted: bool = False):

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PrivateKey
 
 from portal.audit import merkle
-from portal.audit.note import NoteError, Verifier, open_checkpoint
+from portal.audit.signed_note import NoteError, Verifier, open_checkpoint
 
 
 class Witness:

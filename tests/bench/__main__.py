@@ -17,7 +17,7 @@ from pathlib import Path
 from portal.app import load_models
 from portal.config import ROOT
 from tests.bench import table
-from tests.bench.measuring import Row
+from tests.bench.measurement import Row
 
 
 def main() -> int:

@@ -12,9 +12,9 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.rehearsal import play
+from portal.rehearsal import scenario
+from tests.devtools.lighthouse import ten_pages
 from tests.faults.coalition import Coalition, Seated, acting, assemble, portal_of
-from tests.lighthouse import ten_pages
 from tests.works.measure import KANJI
 
 PUBLISHERS: Final = 10
@@ -76,7 +76,7 @@ def associate(app: Flask, size: Size) -> Coalition:
     """Everybody has given works, and the first half has approved."""
     coalition = assemble(app.extensions["rensho-house"], companies=size.members, works=size.listed)
     for one in coalition.signatories[: size.members // 2]:
-        play.approve(acting(one), coalition.vote)
+        scenario.approve(acting(one), coalition.vote)
     return coalition
 
 

@@ -14,21 +14,21 @@ from typing import Any
 
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.kernel.digest import canonical
-from portal.letters import layout
-from portal.letters.layout_frame import Printed
-from portal.letters.layout_words import western
-from portal.letters.schedule import read_schedule
-from portal.paper import tables
-from portal.paper.flow import Drawing, NewPage, Text
-from portal.paper.glyphs import FACES
-from portal.paper.sheet import Sheet
-from tests.bench import letters_alone
-from tests.bench.measuring import Attempts, Row, in_turn, seconds
+from portal.config import ROOT
+from portal.core.digest import canonical
+from portal.letters.pdf import letter as pdf_letter
+from portal.letters.pdf.labels import western
+from portal.letters.pdf.page_template import Printed
+from portal.letters.record.schedule import read_schedule
+from portal.lib.pdf import tables
+from portal.lib.pdf.canvas import Sheet
+from portal.lib.pdf.pagination import Drawing, NewPage, Text
+from portal.lib.pdf.text.font_files import FACES
+from tests.bench import letters_subprocess
+from tests.bench.measurement import Attempts, Row, in_turn, seconds
 from tests.letters.specimens import named
-from tests.paper.examples import projection, table
+from tests.lib.pdf.examples import projection, table
 
-ROOT = Path(__file__).resolve().parents[2]
 MEMBERS = named(36)
 
 
@@ -42,8 +42,8 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
 def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
     times = 1 if trial else 15
     letters = [prepared(folder, 0, number) for number in range(times + 1)]
-    own = map(call, [letters_alone.ours(one) for one in letters])
-    other = map(call, [letters_alone.typst(one) for one in letters])
+    own = map(call, [letters_subprocess.ours(one) for one in letters])
+    other = map(call, [letters_subprocess.typst(one) for one in letters])
     ours, typst = in_turn(lambda: next(own), lambda: next(other), times=times, warm=not trial)
     yield Row(
         "letter of 36 members, warm worker", ours, 0.5, "typst", typst, limit="A short letter against typst"
@@ -83,7 +83,7 @@ def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
 
 def _alone(who: str, *letters: Path) -> tuple[float, ...]:
     """Seconds for the last of the letters, and MB, in a new process."""
-    command = [sys.executable, "-m", letters_alone.__name__, who, *letters]
+    command = [sys.executable, "-m", letters_subprocess.__name__, who, *letters]
     return tuple(map(float, subprocess.check_output(command, cwd=ROOT).split()))
 
 
@@ -151,13 +151,13 @@ def prepared(root: Path, count: int, number: int = 0) -> Path:
     """A folder with what each typesetter is given of an `example`."""
     record, schedule = example(count, number)
     letter = Printed(record)
-    about = layout._about(letter)
+    about = pdf_letter._about(letter)
     blocks = {
         "title": about.title,
         "head": f"{letter.reference}   {about.author}",
         "day": western(letter.day, letter.main),
         "edition": letter.edition,
-        "blocks": [_told(block, letter) for block in layout._blocks(letter, read_schedule(schedule))],
+        "blocks": [_told(block, letter) for block in pdf_letter._blocks(letter, read_schedule(schedule))],
     }
     folder = root / f"letter-{count}-{number}"
     folder.mkdir()
@@ -173,7 +173,7 @@ def _told(block: Any, letter: Printed) -> dict[str, Any]:
         return {"kind": "page"}
     told = {"before": block.before, "after": block.after, "keep": block.keep}
     if isinstance(block, Drawing):
-        sheet = _Noting(layout._about(letter))
+        sheet = _Noting(pdf_letter._about(letter))
         block.paint(sheet, 0, 0)
         return told | {"kind": "placed", "height": block.height, "lines": sheet.lines}
     look = block if isinstance(block, Text) else block.look

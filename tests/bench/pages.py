@@ -15,10 +15,10 @@ from statistics import fmean, quantiles
 from portal import db
 from portal.config import ROOT
 from tests.bench.association import LARGEST, SMALL, TRIAL, Size, installed, pages_of, settings
-from tests.bench.counted import counting, write_something
-from tests.bench.measuring import Attempts, Row
+from tests.bench.measurement import Attempts, Row
+from tests.bench.query_counter import counting, write_something
 from tests.faults.clients import cookie_for
-from tests.signed_in import client_for
+from tests.support.sessions import client_for
 
 
 @contextmanager
@@ -117,7 +117,9 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     with ExitStack() as stack:
         large_base, many = _open(stack, folder, large)
         small_base, few = _open(stack, folder, small)
-        floor = Page(stack.enter_context(served("tests.bench.floor:create()", settings(folder, small))), "/")
+        floor = Page(
+            stack.enter_context(served("tests.bench.baseline_app:create()", settings(folder, small))), "/"
+        )
         times = {name: _loaded((floor, few[name], many[name]), rounds, each) for name in few}
         for name, (least, ours, _) in times.items():
             yield Row(

@@ -16,9 +16,9 @@ from urllib.request import urlopen
 
 from deploy.loopback import children
 from portal.config import ROOT
-from tests.bench.measuring import Attempts, Row
+from tests.bench.measurement import Attempts, Row
 from tests.browser.site import SECRET, Site, site
-from tests.running import free_port
+from tests.support.servers import free_port
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:

@@ -20,18 +20,18 @@ from pyhanko.sign.signers import PdfSignatureMetadata, SimpleSigner, sign_pdf
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
-from portal.kernel.digest import digest_bytes
-from portal.letters import checking
-from portal.letters.house import House
-from portal.letters.layout import letter_pdf
-from portal.letters.seal import seal_pdf
-from portal.letters.verification_signature import Pinned, check, find
+from portal.core.digest import digest_bytes
+from portal.letters.installation import House
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.seal.signer import seal_pdf
+from portal.letters.verification import service as verification
+from portal.letters.verification.signature import Pinned, check, find
+from tests.application.rows import insert
+from tests.application.small_app import submit
 from tests.bench.letters import ROOT, example, pages_in
-from tests.bench.measuring import Attempts, Row, in_turn
+from tests.bench.measurement import Attempts, Row, in_turn
 from tests.letters.seal_examples import stand_in_pdf
-from tests.letters.test_hostile_upload import MEASURE, deep
-from tests.whole.rows import insert
-from tests.whole.small import submit
+from tests.letters.verification.test_hostile_upload import MEASURE, deep
 
 WORKS = (850, 82_700)
 """So many make letters of about 30 and 2,000 pages."""
@@ -99,9 +99,9 @@ def _known(sealed: bytes, record: dict[str, Any], house: House, *, trial: bool) 
         )  # fmt: skip
 
     def verify() -> None:
-        assert checking.check_upload(path.read_bytes(), house=house).genuine
+        assert verification.check_upload(path.read_bytes(), house=house).genuine
 
-    db.run(register, checking.system_act_now())
+    db.run(register, verification.system_act_now())
     summing = partial(subprocess.check_output, ["sha256sum", path])
     ours, summed = in_turn(verify, summing, times=1 if trial else 15)
     return Row(f"verify a known letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
@@ -152,7 +152,7 @@ def _megabytes(data: bytes, house: House) -> float:
     """The most that the checking process has; asked of a parent that is small and has no other child."""
     file, pem = house.settings.data_dir / "hostile.pdf", house.settings.keys_dir / "seal.pem"
     file.write_bytes(data)
-    limits = json.dumps({"seconds": checking.UNKNOWN_SECONDS})
+    limits = json.dumps({"seconds": verification.UNKNOWN_SECONDS})
     found = json.loads(subprocess.check_output([sys.executable, "-c", MEASURE, file, pem, limits], cwd=ROOT))
     assert not found["genuine"]
     return found["megabytes"]

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from deploy.loopback import program
 from portal.config import ROOT
-from tests.bench.measuring import Attempts, Row
+from tests.bench.measurement import Attempts, Row
 
 PARTS = {
     "letters": "Letters", "seals": "Sealing and verifying", "works": "Works", "pages": "The ten main pages",

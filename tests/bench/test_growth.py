@@ -3,13 +3,13 @@
 import pytest
 
 from portal import db
-from portal.rehearsal import play
+from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from tests.bench.association import Size, installed, pages_of
-from tests.bench.counted import Counted, counting, write_something
+from tests.bench.query_counter import Counted, counting, write_something
+from tests.devtools.lighthouse import ten_pages
 from tests.faults.coalition import acting
-from tests.lighthouse import ten_pages
-from tests.signed_in import client_for
+from tests.support.sessions import client_for
 
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
@@ -31,7 +31,7 @@ def asked(app, coalition) -> dict[tuple[str, str], Counted]:
     with counting() as found["verdict", "cold"]:
         db.read(lambda session, _act: signoffs.verdict(session, coalition.vote, act.at), act)
     with counting() as found["signing", "cold"]:
-        play.approve(act, coalition.vote)
+        scenario.approve(act, coalition.vote)
     return found
 
 

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from tests.bench import table
-from tests.bench.measuring import Attempts, Row
+from tests.bench.measurement import Attempts, Row
 from tests.conftest import ROOT
 
 

@@ -13,13 +13,13 @@ from flask import Flask
 from deploy.loopback import Topology
 from portal import db
 from portal.audit import log, merkle
-from portal.audit.model import LogEntry, LogNode
-from portal.kernel.act import new_id, system_act
-from portal.rehearsal import play
+from portal.audit.models import LogEntry, LogNode
+from portal.core.actor import new_id, system_act
+from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum import Voice, Voter, evaluate, parse_rule
-from tests.bench.counted import counting
-from tests.bench.measuring import Attempts, Row, in_turn
+from portal.signoffs.quorum.evaluation import Voice, Voter, evaluate, parse_rule
+from tests.bench.measurement import Attempts, Row, in_turn
+from tests.bench.query_counter import counting
 from tests.faults.coalition import acting, assemble, at_a_node, portal_of
 
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
@@ -57,7 +57,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
 def _signing(app: Flask, name: str, times: int, each: int) -> Row:
     coalition = assemble(app.extensions["rensho-house"], companies=3)
     act = acting(coalition.signatories[0])
-    shown = play.shown(db.read(signoffs.ballot, act, round_id=coalition.vote), act)
+    shown = scenario.shown(db.read(signoffs.ballot, act, round_id=coalition.vote), act)
     sign = partial(db.run, signoffs.sign, act, round_id=coalition.vote, decision="approve", shown=shown)
     with closing(db.current().write.raw_connection()) as driver:
 

@@ -7,14 +7,14 @@ from pathlib import Path
 import sqlalchemy as sa
 
 from portal import db
-from portal.kernel.act import new_id
-from portal.works import tables
-from portal.works.checking import Works
-from portal.works.matching import packed_keys, unpacked_keys
-from portal.works.meeting import keep_keys
-from portal.works.model import Submission, SubmittedKeys
+from portal.core.actor import new_id
+from portal.works.fields.validation import Works
+from portal.works.formats import spreadsheet
+from portal.works.matching.keys import packed_keys, unpacked_keys
+from portal.works.models import Submission, SubmittedKeys
+from portal.works.submissions.overlaps import keep_keys
 from tests.bench.association import LARGEST, TRIAL, Size, installed
-from tests.bench.measuring import Attempts, Row, in_turn
+from tests.bench.measurement import Attempts, Row, in_turn
 from tests.works import measure
 
 
@@ -32,12 +32,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     ):
         ours = Attempts([sum(done[step] for step in steps) for _, done in measured.rounds])
         yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "python-calamine reads it", reading)
-    yield _matching(folder, TRIAL if trial else LARGEST, Works.of(tables.read(data).rows), times)
+    yield _matching(folder, TRIAL if trial else LARGEST, Works.of(spreadsheet.read(data).rows), times)
 
 
 def _matching(folder: Path, size: Size, own: Works, times: int) -> Row:
     """The first member submits anew; one in a hundred of its works is the last member's too."""
-    theirs = list(tables.read(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
+    theirs = list(spreadsheet.read(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
     works = Works.of([*theirs, *list(own)[len(theirs) :]])
     with installed(folder, size), db.current().sessions() as session:
         packed = [packed_keys(works)[0], *session.scalars(sa.select(SubmittedKeys.keys))]

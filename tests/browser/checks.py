@@ -7,7 +7,7 @@ from portal.web.responses import CONTENT_SECURITY_POLICY
 from tests.browser import pages
 from tests.browser.pages import Violation
 from tests.browser.walk import Load, Seen
-from tests.needs import npm_packages
+from tests.support.programs import npm_packages
 
 MOST_BYTES = 100_000
 MOST_REQUESTS = 5

@@ -13,8 +13,8 @@ from playwright.sync_api import Browser
 from tests.browser.scenes import play_scenes
 from tests.browser.site import STATES, site
 from tests.browser.walk import Known, Seen, walk
-from tests.needs import NPM_FOLDER, has_npm_packages, npm_packages
-from tests.running import headless
+from tests.support.programs import NPM_FOLDER, has_npm_packages, npm_packages
+from tests.support.servers import headless
 
 
 @pytest.fixture(scope="module")

@@ -13,15 +13,15 @@ from playwright.sync_api import Browser, BrowserContext
 
 from portal import db
 from portal.app import create_app
-from portal.audit import attesting
+from portal.audit import attestation
 from portal.config import Settings
-from portal.kernel.act import system_act
+from portal.core.actor import system_act
 from portal.notifications import mailer
 from portal.rehearsal import demo
+from tests.application.demo_after_issue import finish
 from tests.audit.witness import Witness
-from tests.running import free_port, running_portal
-from tests.signed_in import begin
-from tests.whole.afterwards import finish
+from tests.support.servers import free_port, running_portal
+from tests.support.sessions import begin
 
 STATES = ("in the vote", "after the letter")
 SECRET = "s" * 40
@@ -136,7 +136,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
 
 def _witnessed(app: Flask) -> None:
     with Witness(app.extensions["rensho-log-key"].vkey) as one:
-        attesting.attest(system_act(datetime.now(UTC)), [attesting.witness(one.vkey, one.url)])
+        attestation.attest(system_act(datetime.now(UTC)), [attestation.witness(one.vkey, one.url)])
 
 
 _SEATS = """

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from tests import lighthouse
 from tests.browser.site import site
 from tests.browser.walk import SOAK
-from tests.needs import npm_packages
+from tests.devtools import lighthouse
+from tests.support.programs import npm_packages
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(900)]
 HEAVIEST = ("board", "sign-off")

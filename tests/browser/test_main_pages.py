@@ -4,7 +4,7 @@ import pytest
 
 from tests.browser.checks import PageChecks
 from tests.browser.site import site
-from tests.browser.test_some_pages import SAMPLE
+from tests.browser.test_rendering import SAMPLE
 from tests.browser.walk import Seen, walker
 
 pytestmark = pytest.mark.browser

@@ -19,11 +19,11 @@ from flask import Flask
 from playwright.sync_api import Browser, CDPSession, Page, Request, Response
 from werkzeug.exceptions import HTTPException
 
+from tests.application.crawl import ALIKE, Alike, parameterless
 from tests.browser import pages
 from tests.browser.pages import Violation
 from tests.browser.site import Site, Visitor
-from tests.tiers import SOAK
-from tests.whole.crawl import ALIKE, Alike, parameterless
+from tests.support.tiers import SOAK
 
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
 _VOID = {"area", "base", "br", "col", "hr", "img", "input", "link", "meta", "source", "track", "wbr"}

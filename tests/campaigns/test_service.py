@@ -8,11 +8,11 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.campaigns.model import PARTICIPATION, STAGES, ParticipationState, Stage
-from portal.kernel.act import Act, Role, new_id
-from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.campaigns.models import PARTICIPATION, STAGES, ParticipationState, Stage
+from portal.core.actor import Act, Role, new_id
+from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from tests.application.rows import insert
 from tests.conftest import make_act
-from tests.whole.rows import insert
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 NEW = {

@@ -8,16 +8,16 @@ import pytest
 
 from portal import db
 from portal.audit import log
-from tests.audit.test_web import write
+from tests.application.small_app import small_app
+from tests.audit.test_views import write
 from tests.audit.witness import Witness
 from tests.conftest import make_act
 from tests.letters.authorities import Authorities
-from tests.whole.small import small_app
 
 
 @pytest.fixture
 def attested(tmp_path, sqlite_template, monkeypatch):
-    monkeypatch.setattr("portal.cli_keys.require_database", lambda: None)  # its tables are from the models
+    monkeypatch.setattr("portal.cli.keys.require_database", lambda: None)  # its tables are from the models
     (tmp_path / "keys").mkdir()
     key = log.load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
     with Witness(key.vkey) as witness, Authorities() as authorities:

@@ -20,17 +20,17 @@ from portal import db
 from portal.app import create_app, make_worker
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
-from portal.kernel.act import Role, system_act
-from portal.kernel.errors import Refused
-from portal.letters.house import House
+from portal.core.actor import Role, system_act
+from portal.core.errors import Refused
+from portal.letters.installation import House
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.rehearsal import demo, play
+from portal.rehearsal import demo, scenario
 from portal.signoffs import service as signoffs
 from tests.cli.runner import run_command
 from tests.conftest import make_act
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs
-from tests.running import ROOT, free_port, running_portal
+from tests.support.servers import ROOT, free_port, running_portal
 
 UNSET = "not set up"
 
@@ -64,13 +64,13 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "seun@northlight.example",
         "izumi@tegaki-guild.example",
     ):
-        play.approve(seat_of(address), round_.id)
+        scenario.approve(seat_of(address), round_.id)
     db.run(signoffs.close_round, staff, round_id=round_.id)
     for address in (demo.OFFICER_EMAIL, "iris@alliance.example")[: round_.officers_needed]:
         officer = seat_of(address)
         shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
         db.run(signoffs.countersign, officer, round_id=round_.id, **shown)
-    view = play.issue(staff, round_.letter_id, house, make_worker(house))
+    view = scenario.issue(staff, round_.letter_id, house, make_worker(house))
     assert len(view.editions) == 2
     out = data.parent / "files"
     out.mkdir()
@@ -94,7 +94,7 @@ def seat_of(address: str):
         seat for member_id in [None, *(one.id for one in members.list_members(session, system_act(now)))]
         for seat in members.live_seats(session, member_id)
     ], system_act(now))  # fmt: skip
-    return play.acting(next(seat for seat in seats if seat.email == address), now)
+    return scenario.acting(next(seat for seat in seats if seat.email == address), now)
 
 
 @pytest.fixture
@@ -126,12 +126,12 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     stranger = make_act(at=datetime.now(UTC), person_id="x" * 32)
     stranger = type(stranger)(**{**vars(stranger), "person_id": None, "proof": None})
     taken = db.run(
-        members.accept_invitation, stranger, token=token, name="雲野 さくら", password=play.PASSWORD
+        members.accept_invitation, stranger, token=token, name="雲野 さくら", password=scenario.PASSWORD
     )
     seat = db.read(lambda session, _act: members.seat(session, taken.seat_id), stranger)
     assert (seat.member_id, Role.administrator in seat.roles) == (None, True)
     with pytest.raises(Refused):
-        db.run(members.accept_invitation, stranger, token=token, name="Somebody", password=play.PASSWORD)
+        db.run(members.accept_invitation, stranger, token=token, name="Somebody", password=scenario.PASSWORD)
 
     again = run_command(data, "init", "--admin", "makoto@alliance.example")
     assert again.returncode == 1

@@ -13,7 +13,7 @@ import portal
 from portal import cli, db
 from portal.__main__ import main
 from portal.config import ROOT, from_environment
-from portal.kernel import paths
+from portal.core import paths
 from tests.cli.runner import build_environment, run_command
 
 ASK_EVERY_COMMAND_FOR_HELP = """

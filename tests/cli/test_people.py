@@ -5,12 +5,12 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
+from portal.core.actor import Role, system_act
 from portal.identity import service as identity
-from portal.kernel.act import Role, system_act
 from portal.members import service as members
 from tests.cli.runner import run_command
 from tests.cli.test_cli import in_use, nothing_stays_in_use
-from tests.signed_in import begin
+from tests.support.sessions import begin
 
 __all__ = ["nothing_stays_in_use"]
 

@@ -13,10 +13,10 @@ import pytest
 from portal import db
 from portal.app import create_app
 from portal.audit.keys import load_or_make_signer
-from portal.audit.note import sign_checkpoint
+from portal.audit.signed_note import sign_checkpoint
 from portal.config import from_environment
 from tests.cli.runner import run_command
-from tests.running import running_portal
+from tests.support.servers import running_portal
 
 
 @pytest.fixture

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.paper.reading import tool
+from tests.lib.pdf.poppler import tool
 from tests.rehearsal.files import rehearse, write_inputs
-from tests.running import ROOT
+from tests.support.servers import ROOT
 
 pytestmark = pytest.mark.integration
 

@@ -6,14 +6,14 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.kernel.act import Act, Proof, Role, new_id
-from portal.kernel.digest import digest_bytes
+from portal.core.actor import Act, Proof, Role, new_id
+from portal.core.digest import digest_bytes
+from tests.application.rows import insert
+from tests.application.small_app import small_app
 from tests.conftest import make_act
-from tests.correspondence.issued import Issued
+from tests.correspondence.issued_letter import Issued
 from tests.letters.world import open_test_house
 from tests.signoffs.conftest import stage_of
-from tests.whole.rows import insert
-from tests.whole.small import small_app
 
 __all__ = ["stage_of"]
 

@@ -9,13 +9,13 @@ from hashlib import sha256
 import pytest
 from lxml import html
 
-from portal.identity.throttle import LIMITS
-from portal.kernel.act import system_act
-from portal.kernel.errors import Conflict, Invalid
+from portal.core.actor import system_act
+from portal.core.errors import Conflict, Invalid
+from portal.identity.rate_limits import LIMITS
 from portal.letters import embargo
 from portal.letters import service as letters
+from tests.application.small_app import client_of
 from tests.signoffs.stage import AT
-from tests.whole.small import client_of
 
 HOUR = timedelta(hours=1)
 

@@ -3,10 +3,10 @@
 from datetime import timedelta
 from functools import partial
 
-from portal.kernel.errors import Conflict
-from portal.letters import embargo, supplementing
+from portal.core.errors import Conflict
+from portal.letters import embargo, supplements
 from portal.letters import service as letters
-from tests.letters.test_races import Meeting, together
+from tests.letters.issuance.test_races import Meeting, together
 from tests.signoffs.stage import AT
 
 
@@ -18,9 +18,9 @@ def at_once(*presses):
 
 
 def test_of_two_presses_after_the_letter_one_waits_for_the_other(issued):
-    begin = partial(issued.does, supplementing.begin)
+    begin = partial(issued.does, supplements.begin)
     assert len(set(at_once(begin, begin))) == 1
-    correct = partial(issued.does, supplementing.enter, kind="correction", text={"en": "A slip."})
+    correct = partial(issued.does, supplements.enter, kind="correction", text={"en": "A slip."})
     hold = partial(issued.does, embargo.impose, until=AT + timedelta(hours=1))
     for presses in ((correct, correct), (hold, partial(issued.does, letters.publish))):
         assert sum(isinstance(one, Conflict) for one in at_once(*presses)) == 1

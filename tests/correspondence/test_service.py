@@ -8,12 +8,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.audit.model import LogEntry
+from portal.audit.models import LogEntry
+from portal.core.actor import Act, Role
+from portal.core.digest import digest_bytes
+from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
 from portal.correspondence import service
 from portal.correspondence.service import Assessment, Attachment, Channel, DeliveryState, InquiryState
-from portal.kernel.act import Act, Role
-from portal.kernel.digest import digest_bytes
-from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound
 from tests.correspondence.conftest import AT, LetterOut, fill
 
 A = Assessment
@@ -53,7 +53,7 @@ def logged() -> list[tuple[str, dict]]:
         rows = session.execute(sa.select(LogEntry.kind, LogEntry.content).order_by(LogEntry.position))
         return [(kind, content["payload"]) for kind, content in rows]
 
-    from portal.kernel.act import system_act
+    from portal.core.actor import system_act
 
     return db.read(query, system_act(AT))
 

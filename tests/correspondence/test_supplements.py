@@ -4,17 +4,19 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.desk.overview import current_letter
-from portal.drafting import correcting
+from portal.core.errors import Conflict, Invalid
+from portal.dashboard.progress import current_letter
+from portal.drafting import corrections
 from portal.drafting import service as drafting
-from portal.kernel.errors import Conflict, Invalid
-from portal.letters import checking, issuing, supplementing
 from portal.letters import service as letters
+from portal.letters import supplements
+from portal.letters.issuance import service as issuance
+from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
-from tests.paper.reading import squeezed, text_of
+from tests.application.rows import insert
+from tests.application.small_app import client_of
+from tests.lib.pdf.poppler import squeezed, text_of
 from tests.signoffs.stage import AT, DEADLINE
-from tests.whole.rows import insert
-from tests.whole.small import client_of
 
 
 def on_the_roll(stage):
@@ -51,7 +53,7 @@ def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(iss
     stage.withdraw(3)
     assert issued.told().total == 3
     with pytest.raises(Conflict, match="the letter itself"):
-        issued.does(supplementing.begin, issue_id=second.id)
+        issued.does(supplements.begin, issue_id=second.id)
     issued.begins()
     stage.open("1")
     assert on_the_roll(stage) == [5]
@@ -66,7 +68,7 @@ def test_a_supplement_takes_no_other_words_and_asks_nobody_twice(served):
         db.run(drafting.save_texts, stage.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1})
     text = db.read(drafting.draft, stage.staff, letter_id=letter_id)
     with pytest.raises(Conflict, match="very text"):
-        db.run(correcting.publish, stage.staff, letter_id=letter_id, document=text, note="A comma.")
+        db.run(corrections.publish, stage.staff, letter_id=letter_id, document=text, note="A comma.")
     theirs = [db.read(current_letter, issued.member(n), stage.campaign_id).id for n in (0, 3)]
     assert theirs == [issued.letter.letter_id, letter_id]
     with db.transaction() as session:
@@ -82,13 +84,13 @@ def test_nobody_joins_a_letter_that_no_longer_stands(served):
     issued.carried(3)
     issued.does(letters.withdraw, reason="Settled.")
     with pytest.raises(Conflict, match="no longer stands"):
-        db.run(issuing.reserve, issued.stage.staff, letter_id=letter_id, house=issued.house)
+        db.run(issuance.reserve, issued.stage.staff, letter_id=letter_id, house=issued.house)
     with pytest.raises(Conflict, match="no longer stands"):
         issued.begins()
 
 
 def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
-    enter = supplementing.enter
+    enter = supplements.enter
     with pytest.raises(Conflict, match="No withdrawal"):
         issued.does(enter, kind="withdrawal", text={})
     for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第4社"}, {"en": "x" * 2001}):
@@ -101,7 +103,7 @@ def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
     for kind in ("correction", "withdrawal"):
         with pytest.raises(Conflict):
             issued.does(enter, kind=kind, text=right)
-    checked = checking.check_upload(
+    checked = verification.check_upload(
         issued.house.files.get(issued.letter.editions[1].file_digest), house=issued.house
     )
     assert right["en"] in "\n".join(checked.lines("ja"))
@@ -111,7 +113,7 @@ def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
         ["correction", "withdrawal"],
     )
     assert (
-        checking.look_up(issued.stage.staff, issued.letter.reference).sequel.sentences() == []
+        verification.look_up(issued.stage.staff, issued.letter.reference).sequel.sentences() == []
     )  # unpublished
 
 
@@ -121,7 +123,7 @@ def test_a_withdrawal_waits_on_the_desk_until_its_supplement_tells_the_addressee
     staff, here = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
     assert "has withdrawn from" in staff.get("/").text
     assert "1 withdrawal has no supplement" in staff.get(f"{here}/supplements").text
-    issued.does(supplementing.enter, kind="withdrawal", text={})
+    issued.does(supplements.enter, kind="withdrawal", text={})
     assert "has withdrawn from" not in staff.get("/").text
     assert "Company 1, Inc." in staff.get(f"{here}/prepared/supplement").text
 
@@ -129,10 +131,10 @@ def test_a_withdrawal_waits_on_the_desk_until_its_supplement_tells_the_addressee
 def test_a_name_is_taken_off_in_the_open(served):
     app, issued = served
     issued.does(letters.publish)
-    issued.does(supplementing.withdraw_name, issued.member(0))
+    issued.does(supplements.withdraw_name, issued.member(0))
     for member in (0, 1, 3):  # has done so, was never public, has not signed
         with pytest.raises(Conflict, match="does not name"):
-            issued.does(supplementing.withdraw_name, issued.member(member))
+            issued.does(supplements.withdraw_name, issued.member(member))
     assert (issued.told().total, len(issued.told("addressee").backers)) == (3, 3)
     issued.stage.withdraw(0)  # nor does that bring the name back
     for address in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
@@ -155,6 +157,6 @@ def test_supplements_are_published_in_turn_replace_nothing_and_end_with_their_le
     for one in (second, third):
         issued.does(letters.publish, issue_id=one.id)
     issued.does(letters.withdraw, reason="Settled.")
-    assert checking.look_up(issued.stage.staff, third.reference).sequel.as_json()["members_now"] == 0
+    assert verification.look_up(issued.stage.staff, third.reference).sequel.as_json()["members_now"] == 0
     for end, status in (("", 200), ("/press", 303), ("/press-kit.zip", 409)):
         assert app.test_client().get(f"/letters/{third.reference}{end}").status_code == status

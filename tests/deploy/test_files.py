@@ -9,7 +9,7 @@ import yaml
 
 from portal import config
 from portal.config import ROOT
-from portal.web.requests import PROBES
+from portal.web.access import PROBES
 
 DEPLOY = ROOT / "deploy"
 CONFIG = (ROOT / "portal" / "config.py").read_text("utf-8")

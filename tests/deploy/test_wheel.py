@@ -13,7 +13,7 @@ import pytest
 from portal.config import ROOT
 from tests.cli.runner import build_environment
 from tests.rehearsal.files import EDITIONS, write_inputs
-from tests.running import free_port, running_server
+from tests.support.servers import free_port, running_server
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(900)]  # pip downloads the dependencies.
 

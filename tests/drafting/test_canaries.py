@@ -14,17 +14,18 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.drafting import audience, commenting, discussing, proposing
-from portal.drafting.audience import Audience, SharedWhen
-from portal.drafting.wording import Change, ChangeKind
-from portal.kernel.act import Role, new_id
-from tests.access import BY_TOKEN
+from portal.core.actor import Role, new_id
+from portal.drafting import visibility
+from portal.drafting.discussion import comments, policy, proposals
+from portal.drafting.text.edits import Change, ChangeKind
+from portal.drafting.visibility import Audience, SharedWhen
+from tests.application.rows import insert
+from tests.application.small_app import client_of, seated, small_app
 from tests.conftest import make_act
-from tests.drafting.test_commenting import allow, block, latest, member, say_something
-from tests.paper.reading import text_of
+from tests.devtools.access_docs import BY_TOKEN
+from tests.drafting.discussion.test_comments import allow, block, latest, member, say_something
+from tests.lib.pdf.poppler import text_of
 from tests.signoffs.stage import DUE, LATER, set_the_stage
-from tests.whole.rows import insert
-from tests.whole.small import client_of, seated, small_app
 
 TO_STAFF = {"canarycomment", "canaryproposal", "canarywhy", "canaryfile", "canaryquestion"}
 NOT_YET = {"canarywaiting", "canarykept", "canaryreason", "canaryheld"}
@@ -65,15 +66,15 @@ class Planted:
         )
         say_something(stage, me, "canaryheld: we should all charge the same licence fee", audience=everybody)
         for one in (shared, gone):
-            db.run(commenting.moderate, stage.staff, comment_id=one.id, let=True)
-        db.run(commenting.moderate, stage.staff, comment_id=kept.id, let=False, reason="canaryreason")
-        db.run(commenting.withdraw, me, comment_id=gone.id)
+            db.run(comments.moderate, stage.staff, comment_id=one.id, let=True)
+        db.run(comments.moderate, stage.staff, comment_id=kept.id, let=False, reason="canaryreason")
+        db.run(comments.withdraw, me, comment_id=gone.id)
         say_something(stage, me, "canaryquestion", answers=shared.id)
         (made,) = db.run(
-            proposing.propose, me, revision_id=first.id, language="en", reason="canarywhy", audience=Audience.staff,
+            proposals.propose, me, revision_id=first.id, language="en", reason="canarywhy", audience=Audience.staff,
             changes=[Change(ChangeKind.reword, place, len(words), len(words), " canaryproposal")], source="canaryfile.docx",
         )  # fmt: skip
-        db.run(proposing.decline, stage.staff, proposal_id=made.id, reason="canarydeclined")
+        db.run(proposals.decline, stage.staff, proposal_id=made.id, reason="canarydeclined")
         self.place |= {"comment_id": private.id, "proposal_id": made.id, "since": first.id}
         self.place |= {"section_id": place[0], "block_id": place[1], "code": "en"}
 
@@ -160,11 +161,11 @@ def test_nobody_else_finds_anything(planted, who):
 
 def test_without_the_rule_the_other_member_would_find_it(planted, monkeypatch):
     monkeypatch.setattr(
-        discussing, "readable", lambda written, _reader, _when: frozenset(one.id for one in written)
+        policy, "readable", lambda written, _reader, _when: frozenset(one.id for one in written)
     )
     shown = canaries(planted.other.get(f"/drafts/{planted.place['letter_id']}/comments"))
     assert "canarycomment" in shown
-    assert audience.readable([], "", SharedWhen.nobody) == frozenset()
+    assert visibility.readable([], "", SharedWhen.nobody) == frozenset()
 
 
 def test_no_form_tells_anything(planted):

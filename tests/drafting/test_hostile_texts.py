@@ -15,20 +15,20 @@ from flask import Flask
 from lxml import etree
 
 from portal import db
+from portal.core.errors import Invalid
 from portal.drafting import service as drafting
-from portal.drafting.document import Block, BlockKind, Document, Section, problems
-from portal.drafting.editing import write
-from portal.drafting.markup import SpanKind, spans
-from portal.kernel.errors import Invalid
-from portal.letters.layout import letter_pdf
+from portal.drafting.text.document import Block, BlockKind, Document, Section, problems
+from portal.drafting.text.markup import SpanKind, spans
+from portal.drafting.text.plain_text import write
+from portal.letters.pdf.letter import letter_pdf
 from portal.notifications import delivery
-from tests.drafting.test_editing_page import fields
-from tests.letters.test_layout import without_furniture
-from tests.paper.examples import sample
-from tests.paper.reading import pages_of
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import client_of
+from tests.drafting.views.test_editor import fields
+from tests.letters.pdf.test_letter import without_furniture
+from tests.lib.pdf.examples import sample
+from tests.lib.pdf.poppler import pages_of
 from tests.signoffs.stage import Stage, set_the_stage
-from tests.whole.proof import page, text_of
-from tests.whole.small import client_of
 
 pytestmark = pytest.mark.hostile("a text that is more than its words")
 
@@ -71,7 +71,7 @@ NOT_BY_FORM = {
     "escape": ("Ac\x1b[31mme", "U+001B"),
     "half a pair": ("Ac\ud800me", "U+D800"),
 }
-"""What no form lets in (`portal.web.requests`); a file could."""
+"""What no form lets in (`portal.web.access`); a file could."""
 
 
 def letter_of(texts: Mapping[str, str], subject: str = "A request") -> Document:
@@ -103,7 +103,7 @@ def typed(app: Flask, stage: Stage, document: Document, **more: str) -> str:
 def on_pages(app: Flask, stage: Stage, document: Document) -> str:
     """The text as a member reads it, in the vote; nothing in it is an element that a letter does not have."""
     with pytest.MonkeyPatch.context() as patch:  # such a letter would not be put to the vote
-        patch.setattr("portal.signoffs.readiness.may_open", lambda _items: True)
+        patch.setattr("portal.signoffs.rounds.readiness.may_open", lambda _items: True)
         stage.open()
     answer = client_of(app, stage.signatories[stage.member_ids[0]]).get(f"/rounds/{stage.round.id}/sign")
     letter = next(one for one in page(answer.text).iter("article") if one.get("lang") == "en")

@@ -4,12 +4,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.core.actor import Role
+from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
 from portal.drafting import service as drafting
-from portal.drafting.model import RevisionKind
-from portal.drafting.redline import Change
+from portal.drafting.models import RevisionKind
 from portal.drafting.service import StaleText
-from portal.kernel.act import Role
-from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.drafting.text.redline import Change
 from tests.conftest import make_act
 from tests.signoffs.stage import AT, DUE, EXAMPLE, LATER, set_the_stage
 
@@ -172,7 +172,7 @@ def test_members_read_what_is_published_in_their_campaigns(stage):
 
 
 def test_an_unpublished_letter_is_not_the_members(lite):
-    from portal.drafting.brief import read_toml
+    from portal.drafting.composition.brief import read_toml
 
     brief = read_toml(EXAMPLE.encode())
     second = db.run(drafting.create_letter, lite.staff, campaign_id=lite.campaign_id, brief=brief)

@@ -13,9 +13,9 @@ from flask import Flask
 from werkzeug.datastructures import FileStorage
 from werkzeug.test import encode_multipart
 
-from portal.kernel.act import new_id
+from portal.core.actor import new_id
 from tests.faults.coalition import Seated
-from tests.signed_in import begin, next_code
+from tests.support.sessions import begin, next_code
 
 
 def cookie_for(app: Flask, who: Seated) -> str:

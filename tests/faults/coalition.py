@@ -12,14 +12,14 @@ from portal import db
 from portal.app import create_app
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
-from portal.drafting import shipped
-from portal.drafting.brief import Brief, read_toml
+from portal.core.actor import Act, Role, system_act
+from portal.drafting.composition.brief import Brief, read_toml
+from portal.drafting.wizard import examples
 from portal.identity import service as identity
-from portal.kernel.act import Act, Role, system_act
-from portal.letters.house import House
+from portal.letters.installation import House
 from portal.members import service as members
 from portal.notifications import mailer
-from portal.rehearsal import play
+from portal.rehearsal import scenario
 from portal.rehearsal.inputs import example_association
 from portal.signoffs import service as signoffs
 
@@ -66,7 +66,7 @@ def portal_of(environment: Mapping[str, str]) -> Iterator[Flask]:
 def acting(who: Seated) -> Act:
     """An act of theirs, now, proven for whatever it is."""
     now = datetime.now(UTC)
-    return play.acting(
+    return scenario.acting(
         db.read(lambda session, _act: members.seat(session, who.seat_id), system_act(now)), now
     )
 
@@ -80,20 +80,20 @@ def assemble(
     """
     now = datetime.now(UTC)
     system = system_act(now - timedelta(days=2))
-    play.set_up_association(system, house, example_association()["association"])
+    scenario.set_up_association(system, house, example_association()["association"])
     roles = [Role.case_manager, Role.counsel, Role.administrator]
     staff = _seat(system, None, "staff", roles)
     officer = _seat(system, None, "officer", [Role.officer])
-    seats = [_company(play.acting(staff, now), number) for number in range(companies)]
-    facts = read_toml(shipped.example("brief.toml", now.date()).encode(), "brief.toml")
+    seats = [_company(scenario.acting(staff, now), number) for number in range(companies)]
+    facts = read_toml(examples.example("brief.toml", now.date()).encode(), "brief.toml")
     waiting = []
     for _ in range(letters):
         round_ = _vote(staff, seats[:3], facts, now, house, works)
         for seat in seats[:3]:
-            play.approve(play.acting(seat, now), round_.id)
-        db.run(signoffs.close_round, play.acting(staff, now), round_id=round_.id)
+            scenario.approve(scenario.acting(seat, now), round_.id)
+        db.run(signoffs.close_round, scenario.acting(staff, now), round_id=round_.id)
         shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(signoffs.countersign, play.acting(officer, now), round_id=round_.id, **shown)
+        db.run(signoffs.countersign, scenario.acting(officer, now), round_id=round_.id, **shown)
         waiting.append(round_.letter_id)
     vote = _vote(staff, seats, facts, now, house, works)
     return Coalition(_seated(staff), [_seated(one) for one in seats], vote.id, waiting)
@@ -133,16 +133,16 @@ def _vote(
     works: Callable[[int], str],
 ) -> signoffs.RoundView:
     """A campaign of these companies, with their works, whose draft is voted on."""
-    act = play.acting(staff, now - timedelta(hours=1))
+    act = scenario.acting(staff, now - timedelta(hours=1))
     asked = [seat.member_id for seat in seats if seat.member_id]
-    campaign = play.set_up_campaign(act, facts, asked, "alphabetical")
-    play.add_exhibits(act, house, campaign.id, facts)
+    campaign = scenario.set_up_campaign(act, facts, asked, "alphabetical")
+    scenario.add_exhibits(act, house, campaign.id, facts)
     for number, seat in enumerate(seats):
-        own = play.acting(seat, now - timedelta(hours=1))
+        own = scenario.acting(seat, now - timedelta(hours=1))
         assert seat.member_id
         db.run(campaigns.answer, own, campaign_id=campaign.id, member_id=seat.member_id, join=True)
-        play.give_works(own, campaign.id, works(number).encode(), "works.csv")
-    revision = play.publish_draft(act, campaign.id, facts, "First.")
+        scenario.give_works(own, campaign.id, works(number).encode(), "works.csv")
+    revision = scenario.publish_draft(act, campaign.id, facts, "First.")
     return db.run(
         signoffs.open_round,
         act,

@@ -19,13 +19,13 @@ from flask import Flask
 from deploy.loopback import Topology, children
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.drafting import shipped
-from portal.drafting.brief import read_toml
-from portal.kernel.act import new_id
-from portal.rehearsal import play
+from portal.core.actor import new_id
+from portal.drafting.composition.brief import read_toml
+from portal.drafting.wizard import examples
+from portal.rehearsal import scenario
 from tests.faults.clients import APPROVE, cookie_for, hidden_fields
 from tests.faults.coalition import WORKS, Coalition, acting, assemble, at_a_node
-from tests.signed_in import next_code
+from tests.support.sessions import next_code
 
 TITLES = 20_000
 _TICKS = os.sysconf("SC_CLK_TCK")
@@ -91,19 +91,19 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     head, _, row = WORKS.partition("\n")
     rows = "\n".join([head, *(row.strip().format(f" {one}") for one in range(TITLES))])
     member, staff = acting(coalition.signatories[1]), acting(coalition.staff)
-    facts = read_toml(shipped.example("brief.toml", staff.at.date()).encode(), "brief.toml")
-    campaign_id = play.set_up_campaign(staff, facts, [str(member.member_id)], "alphabetical").id
+    facts = read_toml(examples.example("brief.toml", staff.at.date()).encode(), "brief.toml")
+    campaign_id = scenario.set_up_campaign(staff, facts, [str(member.member_id)], "alphabetical").id
     db.run(campaigns.answer, member, campaign_id=campaign_id, member_id=member.member_id, join=True)
     meter.of(
         f"a list of {TITLES:,} works",
         1,
-        lambda: play.give_works(member, campaign_id, rows.encode(), "works.csv"),
+        lambda: scenario.give_works(member, campaign_id, rows.encode(), "works.csv"),
     )
     letters, house = iter(coalition.letters), app.extensions["rensho-house"]
     meter.of(
         "a letter, sealed and announced",
         len(coalition.letters),
-        lambda: play.issue(staff, next(letters), house, worker),
+        lambda: scenario.issue(staff, next(letters), house, worker),
     )
 
 

@@ -25,10 +25,10 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
-from portal.kernel.act import new_id
-from tests.needs import tool
-from tests.running import free_port, running_portal
-from tests.signed_in import begin
+from portal.core.actor import new_id
+from tests.support.programs import tool
+from tests.support.servers import free_port, running_portal
+from tests.support.sessions import begin
 
 SECRET: Final = "s" * 40
 WRITING: Final = ("posix/io/rw/write", "posix/io/rw/pwrite", "posix/io/rw/ftruncate")

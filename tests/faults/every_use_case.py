@@ -25,15 +25,15 @@ from flask import has_request_context
 
 from portal import db
 from portal.config import ROOT
+from portal.core.errors import Refused
 from portal.db import transactions
-from portal.kernel.errors import Refused
-from tests import again
-from tests.faults.failing import BROKEN, between, fail
+from tests.faults.failure_injection import BROKEN, between, fail
+from tests.support import db_snapshots
 
 KINDS = ("sqlite", "postgresql")
 _OF_MANY = {
-    "portal.api.serving._write",
-    "portal.members.account_views.person",
+    "portal.api.routes._write",
+    "portal.members.views.accounts.person",
     "portal.cli.people._run_for_person",
 }
 """These run one of a table: the API's operations, or what is done to an account."""
@@ -49,7 +49,7 @@ def name_of(use_case: Any) -> str:
 def use_cases() -> set[str]:
     """All that the program hands to `db.run`, and the API's operations that write."""
     from portal.api.v1 import OPERATIONS
-    from portal.members.account_views import _DEEDS
+    from portal.members.views.accounts import _DEEDS
 
     found = {name_of(one.function) for one in OPERATIONS.values() if one.writes}
     found |= {name_of(deed) for deed, _told in _DEEDS.values()}
@@ -154,7 +154,7 @@ class Campaign:
         from tests.faults.routes import digests
 
         with self._twin_in_use:
-            again.copy_all(db.current(), self.twin)
+            db_snapshots.copy_all(db.current(), self.twin)
             before = digests(self.twin)
             with suppress(Refused):
                 while self._attempt(Attempt(name, self.twin), do)[0] not in {"COMMIT", ""}:

@@ -15,9 +15,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from deploy.loopback import Topology, wait
-from tests.faults.at_work import Count, People, Work, count, finish, in_inboxes
 from tests.faults.coalition import assemble, at_a_node
 from tests.faults.hosts import NODES, Hosts
+from tests.faults.workload import Count, People, Work, count, finish, in_inboxes
 
 LONGEST = 15.0
 """Seconds after the promotion within which everybody has to be heard again."""

@@ -15,8 +15,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from deploy.loopback import Topology, program, wait
-from tests.faults.at_work import Count, People, Work, count, finish, in_inboxes
 from tests.faults.coalition import assemble, at_a_node
+from tests.faults.workload import Count, People, Work, count, finish, in_inboxes
 
 NODES = ("web1", "web2", "worker1")
 

@@ -11,8 +11,8 @@ from collections import Counter
 from pathlib import Path
 
 from deploy.loopback import Topology, children, wait
-from tests.faults.at_work import PATIENCE, Count, People, Work, count, finish, mail_server
 from tests.faults.coalition import assemble, at_a_node
+from tests.faults.workload import PATIENCE, Count, People, Work, count, finish, mail_server
 
 CLIENTS = 8
 NODES = ("web1", "web2", "worker1")

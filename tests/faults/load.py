@@ -26,11 +26,11 @@ from pathlib import Path
 from deploy.loopback import Topology, wait
 from portal import db
 from portal.config import ROOT
-from portal.kernel.act import system_act
+from portal.core.actor import system_act
 from portal.notifications import outbox
-from tests.faults.at_work import Count, People, Work, count, in_inboxes
 from tests.faults.clients import Browser, hidden_fields
 from tests.faults.coalition import assemble, at_a_node
+from tests.faults.workload import Count, People, Work, count, in_inboxes
 
 NODES = ("web1", "web2", "worker1")
 WARM = 5.0
@@ -116,7 +116,7 @@ def yardstick() -> str:
         return "not measured (apt install wrk)"
     with socket.create_server(("127.0.0.1", 0)) as door:
         words = f"-m gunicorn -w 2 -b fd://{door.fileno()} --no-control-socket --log-level warning"
-        command = [sys.executable, *words.split(), "tests.bench.floor:hello()"]
+        command = [sys.executable, *words.split(), "tests.bench.baseline_app:hello()"]
         url = f"http://127.0.0.1:{door.getsockname()[1]}/"
         with subprocess.Popen(command, cwd=ROOT, pass_fds=[door.fileno()]) as server:
             try:

@@ -17,11 +17,11 @@ from werkzeug.routing import Rule
 from werkzeug.test import TestResponse
 
 from portal import db
-from tests import again
-from tests.faults.failing import Failing
-from tests.whole.access import walk
-from tests.whole.access.bodies import body_for
-from tests.whole.access.world import MEMBERS_ALONE, STAFF_ALONE, World
+from tests.application.access import walk
+from tests.application.access.bodies import body_for
+from tests.application.access.world import MEMBERS_ALONE, STAFF_ALONE, World
+from tests.faults.failure_injection import Failing
+from tests.support import db_snapshots
 
 ACTORS = (*MEMBERS_ALONE, *STAFF_ALONE, "no seat", "anonymous")
 APART = {
@@ -53,10 +53,10 @@ class Snapshot:
 
     @classmethod
     def of(cls, database: db.Database) -> Snapshot:
-        return cls(database, again.keep(database), digests(database))
+        return cls(database, db_snapshots.keep(database), digests(database))
 
     def restore(self) -> None:
-        again.take(self.database, self.where)
+        db_snapshots.take(self.database, self.where)
 
 
 def seen(database: db.Database) -> None:

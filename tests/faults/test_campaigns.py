@@ -13,13 +13,13 @@ import pytest
 
 from deploy.loopback import children, wait
 from portal.audit.keys import load_or_make_signer
-from portal.audit.note import sign_checkpoint
-from portal.kernel.act import new_id
+from portal.audit.signed_note import sign_checkpoint
+from portal.core.actor import new_id
 from tests.faults import failover, full_disk, hosts, kill, load
-from tests.faults.at_work import People, Work, count, finish, in_inboxes
 from tests.faults.coalition import assemble, portal_of
-from tests.needs import tool
-from tests.tiers import SOAK
+from tests.faults.workload import People, Work, count, finish, in_inboxes
+from tests.support.programs import tool
+from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(7200 if SOAK else 600)]
 ON_BOTH = pytest.mark.parametrize("kind", ["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])

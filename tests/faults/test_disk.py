@@ -10,14 +10,14 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.audit import recheck
-from portal.kernel.act import system_act
+from portal.audit import integrity
+from portal.core.actor import system_act
 from portal.letters import service as letters
-from tests.backup.conftest import issue
 from tests.faults import disks
 from tests.faults.disks import BROKEN, FULL, KEEPING, WRITING, Browser, Place, Work
+from tests.ops.backup.conftest import issue
 from tests.signoffs.conftest import stage_of
-from tests.tiers import SOAK
+from tests.support.tiers import SOAK
 
 __all__ = ["stage_of"]
 WANTED = 10_000 if SOAK else 50
@@ -65,7 +65,7 @@ def is_whole(place: Place, work: Work) -> None:
     assert [title for title in work.not_kept if title in there] == []
     key = place.app.extensions["rensho-log-key"]
     act = system_act(datetime.now(UTC))
-    assert db.read(lambda session, _act: recheck.check(session, key), act).is_sound
+    assert db.read(lambda session, _act: integrity.check(session, key), act).is_sound
     with place.database.read.connect() as connection:
         assert connection.scalar(sa.text("PRAGMA integrity_check")) == "ok"
 

@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from tests import again
+from tests.application.access import walk
+from tests.application.access.world import world
 from tests.conftest import _postgres
 from tests.faults import routes
-from tests.faults.failing import failing
-from tests.whole.access import walk
-from tests.whole.access.world import world
+from tests.faults.failure_injection import failing
+from tests.support import db_snapshots
 
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(20000)]
 NOBODYS = {
@@ -18,7 +18,7 @@ NOBODYS = {
     "identity.recovery_text", "identity.remove_app", "identity.reset", "identity.second", "identity.second_factor",
     "identity.sign_in", "members.seats", "demo.sign_in",
 }  # fmt: skip
-"""Forms that the world of the access matrix has no good answer for (tests/whole/access/test_matrix.py)."""
+"""Forms that the world of the access matrix has no good answer for (tests/application/access/test_matrix.py)."""
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +36,7 @@ def made(request, one):
     database = one.database
     if request.param == "postgres":
         database = _postgres(request)
-        again.copy_all(one.database, database)
+        db_snapshots.copy_all(one.database, database)
     db.use(database)
     yield replace(one, database=database)
     db.use(one.database)

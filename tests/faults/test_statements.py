@@ -13,17 +13,17 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from portal import db
-from portal.kernel.act import new_id, system_act
-from portal.letters import issuing
+from portal.core.actor import new_id, system_act
+from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
-from tests.backup.conftest import house
 from tests.conftest import _postgres
 from tests.faults import disks, routes
 from tests.faults.every_use_case import KINDS, Campaign, Ledger, use_cases
-from tests.faults.failing import fail_each, failing
-from tests.signed_in import client_for
+from tests.faults.failure_injection import fail_each, failing
+from tests.ops.backup.conftest import house
 from tests.signoffs.conftest import stage_of
 from tests.signoffs.stage import CONSENTS
+from tests.support.sessions import client_for
 
 __all__ = ["house", "stage_of"]
 
@@ -51,7 +51,7 @@ def test_the_acts_of_a_letter(database, stage_of, house):
         stage.round = each("close the vote", signoffs.close_round, staff, round_id=stage.round.id)
         seen = {"revision_digest": stage.round.revision_digest, "frame_digest": stage.round.frame_digest}
         each("countersign", signoffs.countersign, stage.officers[0], round_id=stage.round.id, **seen)
-        each("reserve", issuing.reserve, staff, letter_id=stage.letter_id, house=house)
+        each("reserve", issuance.reserve, staff, letter_id=stage.letter_id, house=house)
     print(f"{sum(counts.values())} statements failed, 0 acts half done: {counts}")
     assert all(count > 10 for count in counts.values())
 

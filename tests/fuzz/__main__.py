@@ -17,10 +17,10 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
+from tests.application.access.world import kept_world, world
 from tests.conftest import import_models
-from tests.fuzz.ground import Ground
-from tests.fuzz.running import Seen, ask, listening, run, told
-from tests.whole.access.world import kept_world, world
+from tests.fuzz.fixtures import Ground
+from tests.fuzz.runner import Seen, ask, listening, run, told
 
 
 def main(words: list[str] | None = None) -> int:

@@ -14,11 +14,11 @@ from flask.testing import FlaskClient
 
 from portal import config, db
 from portal.app import create_app
-from portal.identity import codes
+from portal.core.actor import system_act
 from portal.identity import service as identity
-from portal.kernel.act import system_act
+from portal.identity.mfa import totp
 from tests.letters.world import SECRET, keys
-from tests.signed_in import next_code, vouch, with_an_app
+from tests.support.sessions import next_code, vouch, with_an_app
 
 VOID = {"meta", "link", "input", "img", "br", "hr"}
 
@@ -142,7 +142,7 @@ class Browser:
         found = re.search(r'<code class="secret">([A-Z2-7-]+)</code>', page)
         assert found
         secret = found.group(1).replace("-", "")
-        code = codes.code_of_step(secret, codes.step_of(datetime.now(UTC)))
+        code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
         return self.sent("/account/second-factor", **fields, new_code=code)
 
     def sent(self, path: str, status: int = 303, **fields: str) -> str:

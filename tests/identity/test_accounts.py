@@ -7,14 +7,15 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.identity import accounts, resetting
+from portal.core.actor import Role, system_act
+from portal.core.errors import NotFound, ProofNeeded, TooMany
+from portal.identity import accounts
 from portal.identity import service as identity
-from portal.identity.model import Challenge, Person
-from portal.kernel.act import Role, system_act
-from portal.kernel.errors import NotFound, ProofNeeded, TooMany
+from portal.identity.login import password_reset
+from portal.identity.models import Challenge, Person
 from portal.members import service as members
 from tests.conftest import make_act
-from tests.identity.house import (
+from tests.identity.accounts import (
     NEW,
     PASSWORD,
     Browser,
@@ -27,7 +28,7 @@ from tests.identity.house import (
     small_app,
 )
 from tests.members.conftest import make_member
-from tests.signed_in import ask_for_proofs
+from tests.support.sessions import ask_for_proofs
 
 EMAIL = "aya@mizuki.example"
 OTHER = "aya@yamazaki.example"
@@ -309,4 +310,4 @@ def test_a_job_done_twice_mails_once(app, who):
             system_act(datetime.now(UTC)), json.loads(payload) if isinstance(payload, str) else payload
         )
     assert len(mails("reset")) == 1
-    assert resetting.MOST_MAILS == 3
+    assert password_reset.MOST_MAILS == 3

@@ -7,11 +7,12 @@ import pytest
 from sqlalchemy import select
 
 from portal import db
-from portal.identity import passwords, sessions
+from portal.core.actor import Permission, Role, system_act
+from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, TooMany
 from portal.identity import service as identity
-from portal.identity.model import Person, SignInSession
-from portal.kernel.act import Permission, Role, system_act
-from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound, TooMany
+from portal.identity import sessions
+from portal.identity.models import Person, SignInSession
+from portal.identity.people import passwords
 from tests.conftest import make_act
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)

@@ -7,14 +7,14 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.desk import forgetting
+from portal.core.actor import Permission, Role, about_of, system_act
+from portal.core.errors import NotFound, ProofNeeded
 from portal.identity import service as identity
-from portal.identity.model import AccountEvent, SignInSession, StepUp
-from portal.kernel.act import Permission, Role, about_of, system_act
-from portal.kernel.errors import NotFound, ProofNeeded
+from portal.identity.models import AccountEvent, SignInSession, StepUp
 from portal.members import service as members
+from portal.privacy import purge
 from tests.conftest import make_act
-from tests.identity.house import (
+from tests.identity.accounts import (
     NEW,
     PASSWORD,
     Browser,
@@ -27,7 +27,7 @@ from tests.identity.house import (
     staff,
 )
 from tests.identity.pages import Page
-from tests.signed_in import ask_for_proofs, next_code
+from tests.support.sessions import ask_for_proofs, next_code
 
 EMAIL = "aya@alliance.example"
 
@@ -261,7 +261,7 @@ def test_a_page_that_began_before_the_token_changed_does_not_put_it_back(house, 
         tab.join(60)
         return right(session, act)
 
-    monkeypatch.setattr("portal.identity.safety_pages.identity.account_events", meanwhile)
+    monkeypatch.setattr("portal.identity.views.security.identity.account_events", meanwhile)
     answer = slow.client.get("/account/events")
     assert (answer.status_code, cookie_of(answer)) == (200, None)
     house.browser.get("/account")
@@ -362,16 +362,16 @@ def test_ended_sessions_are_forgotten_after_a_month(house):
         return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), now())
 
     assert (count(SignInSession), count(StepUp)) == (1, 1)
-    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=30) - timedelta(minutes=1)))
+    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=30) - timedelta(minutes=1)))
     assert count(SignInSession) == 1
     later = system_act(datetime.now(UTC) + timedelta(days=30) + timedelta(minutes=1))
-    assert db.read(forgetting.is_due, later)
-    db.run(forgetting.forget, later)
+    assert db.read(purge.is_due, later)
+    db.run(purge.forget, later)
     assert (count(SignInSession), count(StepUp)) == (0, 0)
 
 
 def test_a_live_session_is_not_swept(house):
-    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=29)))
+    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=29)))
     house.browser.get("/account")
 
 
@@ -400,7 +400,7 @@ def test_the_page_of_an_account(house):
 
 @pytest.mark.hostile("session")
 def test_only_administrators_deal_with_accounts_and_not_with_their_own(house):
-    from portal.kernel.errors import Forbidden
+    from portal.core.errors import Forbidden
 
     for role in set(Role) - {Role.administrator, Role.system}:
         act = make_act(role, person_id=house.boss.id, member_id=None)
@@ -412,7 +412,7 @@ def test_only_administrators_deal_with_accounts_and_not_with_their_own(house):
 
 
 def test_the_last_administrator_is_not_disabled(house):
-    from portal.kernel.errors import Conflict
+    from portal.core.errors import Conflict
 
     db.run(members.disable_person, house.act, person_id=house.who.id)
     with pytest.raises(Conflict):
@@ -422,7 +422,7 @@ def test_the_last_administrator_is_not_disabled(house):
 
 
 def test_two_administrators_who_disable_each_other_at_once(house):
-    from portal.kernel.errors import Conflict
+    from portal.core.errors import Conflict
 
     barrier, told = threading.Barrier(2), []
 
@@ -453,7 +453,7 @@ def test_seats_of_a_disabled_person_rest(house):
 
 @pytest.mark.hostile("session")
 def test_a_proof_for_one_account_is_none_for_another(house):
-    from portal.kernel.act import Proof
+    from portal.core.actor import Proof
 
     act = make_act(Role.administrator, person_id=house.boss.id)
     other = Proof(Permission.person_manage, about_of(house.boss.id), act.at)
@@ -499,7 +499,7 @@ def test_events_are_forgotten_and_those_of_no_account_sooner(house):
         return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).where(where)), now())
 
     assert count() == 2
-    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=2)))
+    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=2)))
     assert count() == 1
-    db.run(forgetting.forget, system_act(datetime.now(UTC) + timedelta(days=91)))
+    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=91)))
     assert kinds(house.who) == []

@@ -15,11 +15,11 @@ from sqlalchemy import event, select
 from portal import db
 from portal.app import make_worker
 from portal.audit import log
+from portal.core.actor import new_id, system_act
 from portal.jobs import queue
 from portal.jobs.worker import Periodic, Worker
-from portal.kernel.act import new_id, system_act
 from portal.notifications import delivery, mailer, outbox
-from portal.notifications.model import Message, MessageState
+from portal.notifications.models import Message, MessageState
 from tests.letters.world import open_test_house
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
+from portal.core.actor import system_act
 from portal.jobs import queue
-from portal.kernel.act import system_act
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
@@ -136,7 +136,7 @@ def test_one_of_all_workers_does_a_time_slot(database):
 def test_old_slots_are_swept_away(database):
     from sqlalchemy import func, select
 
-    from portal.jobs.model import Job
+    from portal.jobs.models import Job
 
     for minute in range(10):
         at = AT + timedelta(minutes=minute)

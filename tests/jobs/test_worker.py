@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from portal import db
+from portal.core.actor import Role, system_act
 from portal.jobs import queue
 from portal.jobs.worker import Periodic, Worker
-from portal.kernel.act import Role, system_act
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 

@@ -7,9 +7,8 @@ import pytest
 from playwright.sync_api import Browser
 
 from tests.browser.site import Site, site
-from tests.running import headless
-
-from .stage import an_association
+from tests.journeys.stage import an_association
+from tests.support.servers import headless
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Locator, Page, expect
 
-from portal.identity import codes
+from portal.identity.mfa import totp
 
 PATIENCE = 15.0  # seconds for the worker to deliver a message or to seal a letter
 
@@ -156,7 +156,7 @@ class Person:
     def sets_up_an_app(self) -> None:
         """On the page to which one is led: type the secret into an app, and its code into the page."""
         secret = self.page.locator("code.secret").inner_text().replace("-", "")
-        code = codes.code_of_step(secret, codes.step_of(datetime.now(UTC)))
+        code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
         self.fills("The 6 digits that the app shows", code)
         self.clicks("Confirm and go on")
 

@@ -6,18 +6,18 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from portal import db
-from portal.drafting import brief as briefs
+from portal.core.actor import Act, Proof, Role, system_act
 from portal.drafting import service as drafting
-from portal.drafting import shipped
+from portal.drafting.composition import brief as briefs
+from portal.drafting.wizard import examples
 from portal.identity import service as identity
-from portal.kernel.act import Act, Proof, Role, system_act
 from portal.members import service as members
-from portal.rehearsal import play
+from portal.rehearsal import scenario
 from portal.rehearsal.inputs import example_association
-from portal.signoffs import quorum
 from portal.signoffs import service as signoffs
+from portal.signoffs.quorum import evaluation
 from tests.browser.site import Site
-from tests.signed_in import with_an_app
+from tests.support.sessions import with_an_app
 
 PASSWORD = "paper boats under the bridge"
 LEGAL = frozenset({Role.signatory, Role.manager, Role.contributor})
@@ -63,12 +63,12 @@ def _seated(email: str, name: str, title: str, roles: list[Role]) -> Act:
         title={"ja": title},
         authority=title,
     )
-    return play.acting(seat, datetime.now(UTC))
+    return scenario.acting(seat, datetime.now(UTC))
 
 
 def the_example() -> briefs.Brief:
     """The brief that ships with the portal, with its four exhibits."""
-    return briefs.read_toml(shipped.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
+    return briefs.read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
 
 
 def the_brief() -> briefs.Brief:
@@ -85,7 +85,7 @@ def a_member_is_asked_and_invited(staff: Act) -> str:
         country="JP", slug="takahashi", contact_email=EMAIL,
     )  # fmt: skip
     member = db.run(members.create_member, staff, row=row)
-    campaign = play.set_up_campaign(staff, the_brief(), [member.id], "gojuon")
+    campaign = scenario.set_up_campaign(staff, the_brief(), [member.id], "gojuon")
     db.run(
         members.invite, staff, email=EMAIL, name=NAME, roles=LEGAL, member_id=member.id, language="en",
         title={"ja": "法務部長"}, authority="法務部長",
@@ -94,14 +94,14 @@ def a_member_is_asked_and_invited(staff: Act) -> str:
 
 
 def a_draft_is_published(staff: Act, campaign_id: str) -> drafting.RevisionView:
-    return play.publish_draft(_now(staff), campaign_id, the_brief(), "The first revision.")
+    return scenario.publish_draft(_now(staff), campaign_id, the_brief(), "The first revision.")
 
 
 def a_vote_is_opened(staff: Act, revision: drafting.RevisionView) -> signoffs.RoundView:
     """Two thirds of the members, eight days from now."""
     rule = {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"}
     return db.run(
-        signoffs.open_round, _now(staff), letter_id=revision.letter_id, rule=quorum.parse_rule(rule),
+        signoffs.open_round, _now(staff), letter_id=revision.letter_id, rule=evaluation.parse_rule(rule),
         deadline=datetime.now(UTC) + timedelta(days=8),
     )  # fmt: skip
 
@@ -124,7 +124,7 @@ def mailed_link(portal: Site, email: str) -> str:
 def _invitation_to(portal: Site, email: str) -> str | None:
     for path in sorted((portal.folder / "outbox").glob("*.eml"), reverse=True):  # the newest first
         if email.encode() in path.read_bytes():  # reading a whole message takes much longer
-            found = play.mailed_invitation(path)
+            found = scenario.mailed_invitation(path)
             if found is not None and found[0] == email:
                 return found[1]
     return None

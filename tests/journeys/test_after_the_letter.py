@@ -13,17 +13,17 @@ from playwright.sync_api import Browser
 
 from portal import db
 from portal.audit import log
-from portal.kernel.act import Act, Role
-from portal.kernel.digest import digest_bytes
+from portal.core.actor import Act, Role
+from portal.core.digest import digest_bytes
 from portal.members import service as members
-from portal.rehearsal.play import PASSWORD, approve
+from portal.rehearsal.scenario import PASSWORD, approve
 from portal.signoffs import service as signoffs
+from tests.application.demo_after_issue import _signatories, _staff, countersigned
 from tests.browser import pages
 from tests.browser.site import Site, Visitor, site
 from tests.journeys.people import Person
-from tests.needs import npm_packages
-from tests.paper.reading import squeezed, text_of
-from tests.whole.afterwards import _signatories, _staff, countersigned
+from tests.lib.pdf.poppler import squeezed, text_of
+from tests.support.programs import npm_packages
 
 pytestmark = pytest.mark.browser
 

@@ -17,11 +17,11 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import from_environment
-from portal.drafting import shipped
+from portal.drafting.wizard import examples
+from tests.application.html_checks import ProofingClient, links, page
 from tests.cli.runner import run_command
 from tests.conftest import empty_postgres
 from tests.upgrade.client import Browser
-from tests.whole.proof import ProofingClient, links, page
 
 PASSWORD = "paper boats under the bridge"
 COMPANIES = {
@@ -174,7 +174,7 @@ def submit_works(signer: User, campaign: str) -> None:
 
 def publish_draft(staff: User, campaign: str) -> str:
     """Compose the example letter with its exhibits, publish it, and return the draft's path."""
-    brief = shipped.example("brief.toml", datetime.now(UTC).date())
+    brief = examples.example("brief.toml", datetime.now(UTC).date())
     staff.open_page(f"{campaign}/letters/new").submit_form(text=brief)
     staff.submit_form(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
     staff.follow_link("/publish$")

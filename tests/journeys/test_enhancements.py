@@ -6,10 +6,9 @@ from contextlib import closing
 import pytest
 from playwright.sync_api import Browser, expect
 
-from portal.rehearsal import demo, play
-from tests.running import Running, running_portal
-
-from .people import Person, at_a_browser
+from portal.rehearsal import demo, scenario
+from tests.journeys.people import Person, at_a_browser
+from tests.support.servers import Running, running_portal
 
 pytestmark = pytest.mark.browser
 
@@ -21,7 +20,7 @@ def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Running]:
 
 
 def sitting(browser: Browser, portal: Running, email: str) -> Person:
-    person = at_a_browser(browser, portal.url, email=email, password=play.PASSWORD)
+    person = at_a_browser(browser, portal.url, email=email, password=scenario.PASSWORD)
     person.signs_in()
     if person.page.locator("html").get_attribute("lang") != "en":
         person.clicks("English")
@@ -37,7 +36,7 @@ def signed_in(browser: Browser, portal: Running) -> list:
 
 @pytest.fixture
 def staff(browser: Browser, portal: Running, signed_in: list) -> Iterator[Person]:
-    person = at_a_browser(browser, portal.url, email=demo.STAFF_EMAIL, password=play.PASSWORD)
+    person = at_a_browser(browser, portal.url, email=demo.STAFF_EMAIL, password=scenario.PASSWORD)
     person.page.context.add_cookies(signed_in)
     person.opens("/")
     yield person

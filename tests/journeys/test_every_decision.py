@@ -8,18 +8,18 @@ import pytest
 from playwright.sync_api import Browser
 
 from portal import db
-from portal.kernel.act import new_id
-from portal.kernel.sentence import say
-from portal.rehearsal.play import PASSWORD, approve, shown
-from portal.signoffs import counting
+from portal.core.actor import new_id
+from portal.core.i18n.messages import say
+from portal.rehearsal.scenario import PASSWORD, approve, shown
 from portal.signoffs import service as signoffs
+from portal.signoffs import tally
+from tests.application.demo_after_issue import _signatories
 from tests.browser import pages
-from tests.browser.scenes.voting import correct_a_slip
+from tests.browser.scenes.votes import correct_a_slip
 from tests.browser.site import Site, site
 from tests.journeys.keyboard import Hands
-from tests.paper.reading import squeezed, text_of
+from tests.lib.pdf.poppler import squeezed, text_of
 from tests.signoffs.stage import CONSENTS
-from tests.whole.afterwards import _signatories
 
 pytestmark = pytest.mark.browser
 
@@ -105,7 +105,7 @@ def test_a_company_lifts_its_reservation_objects_and_withdraws(browser: Browser,
     for name, act in acts.items():
         does(name, "Object", "Object")
         assert act.member_id not in db.read(
-            lambda session, now: counting.waiting(session, round_id, now.at), act
+            lambda session, now: tally.waiting(session, round_id, now.at), act
         )
         approve(replace(act, at=datetime.now(UTC)), round_id)
         assert does(name, "Withdraw the answer", "Withdraw").stands is None

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser
 
-from portal.identity import codes
-from portal.kernel.sentence import say
+from portal.core.i18n.messages import say
+from portal.identity.mfa import totp
 from tests.browser import pages
 from tests.browser.site import Site
 from tests.browser.walk import SOAK
@@ -28,7 +28,7 @@ from tests.journeys.stage import (
     the_staff,
 )
 from tests.journeys.wording import she_brings_a_word_file_back, she_proposes_other_words
-from tests.signed_in import next_code
+from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
 
@@ -79,7 +79,7 @@ def she_accepts(naoko: Hands, link: str) -> None:
     naoko.types("The 6 digits that the app shows", "000 000")
     naoko.presses("Confirm and go on")
     naoko.is_told_first_what_is_wrong()
-    code = codes.code_of_step(secret, codes.step_of(datetime.now(UTC)))
+    code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
     naoko.types("The 6 digits that the app shows", code)
     naoko.presses("Confirm and go on")
 

@@ -17,7 +17,7 @@ from tests.journeys.stage import (
     mailed_link,
     the_staff,
 )
-from tests.signed_in import next_code
+from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
 

@@ -7,11 +7,11 @@ from playwright.sync_api import Browser, expect
 
 from portal import db
 from portal.drafting import service as drafting
-from portal.rehearsal import play
+from portal.rehearsal import scenario
 from tests.browser.site import Site
 from tests.journeys.people import Person, at_a_browser
 from tests.journeys.stage import COLLEAGUE_EMAIL, PASSWORD, STAFF_EMAIL, a_colleague, the_brief, the_staff
-from tests.signed_in import next_code
+from tests.support.sessions import next_code
 
 pytestmark = pytest.mark.browser
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.browser
 def test_nothing_is_lost(browser: Browser, portal: Site) -> None:
     staff = the_staff()
     a_colleague()
-    campaign = play.set_up_campaign(staff, the_brief(), [], "gojuon")
+    campaign = scenario.set_up_campaign(staff, the_brief(), [], "gojuon")
     letter = db.run(drafting.create_letter, staff, campaign_id=campaign.id, brief=the_brief())
     sakura, kaede = (
         at_a_browser(browser, portal.url, email=email, password=PASSWORD, code=partial(next_code, email))

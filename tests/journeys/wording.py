@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from tests.drafting.word_editor import Word
+from tests.drafting.docx.word_editor import Word
 from tests.journeys.keyboard import Hands
 
 

@@ -1,6 +1,6 @@
 """A letter to make records of; all names are fictional."""
 
-from portal.letters.record import Consent, Countersignature, Exhibit, Letter, ScheduledWork, Signatory
+from portal.letters.record.schema import Consent, Countersignature, Exhibit, Letter, ScheduledWork, Signatory
 
 SALT = "5a" * 32
 DIGEST = "sha256:" + "ab" * 32

@@ -11,10 +11,10 @@ from reportlab.pdfbase import pdfdoc
 from reportlab.pdfgen.canvas import Canvas
 
 from portal.audit import merkle
-from portal.audit.note import Signer, TlogProof, sign_checkpoint
-from portal.kernel.digest import canonical, digest_bytes
-from portal.letters.record import Edition, full_record, project
-from portal.letters.seal import load_sealer, make_self_made_ca, seal_pdf
+from portal.audit.signed_note import Signer, TlogProof, sign_checkpoint
+from portal.core.digest import canonical, digest_bytes
+from portal.letters.record.schema import Edition, full_record, project
+from portal.letters.seal.signer import load_sealer, make_self_made_ca, seal_pdf
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter
 
 AT = datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC)

@@ -12,17 +12,17 @@ from pathlib import Path
 from PIL import Image, ImageOps
 
 from portal.campaigns.service import STAGE_WORDS
+from portal.core.i18n.messages import say
 from portal.evidence.service import PRINTED
-from portal.kernel.sentence import say
-from portal.letters.certificate import certificate_pdf
-from portal.letters.layout import letter_pdf
 from portal.letters.letterhead import SIZES
-from portal.letters.record import LAYOUT
-from portal.paper.pictures import described, read_image
-from portal.paper.reducing import drawing, photograph
+from portal.letters.pdf.certificate import certificate_pdf
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.record.schema import LAYOUT
+from portal.lib.pdf.image_resize import drawing, photograph
+from portal.lib.pdf.images import described, read_image
 from portal.rehearsal.inputs import EXAMPLE
-from tests.letters.test_certificate import COUNTED
-from tests.paper.examples import MEMBERS, full, projection, table, works
+from tests.letters.pdf.test_certificate import COUNTED
+from tests.lib.pdf.examples import MEMBERS, full, projection, table, works
 
 GOLDEN = Path(__file__).with_name("golden")
 LANGUAGES = (("en",), ("ja",), ("en", "ja"))

@@ -6,21 +6,21 @@ from dataclasses import replace
 import pytest
 
 from portal import db
+from portal.core.actor import Role
 from portal.evidence import service as evidence
-from portal.kernel.act import Role
-from portal.letters.layout import letter_pdf
-from portal.letters.record import Edition, full_record, project
-from portal.letters.seal import seal_pdf
-from portal.letters.verification import StepName, verify_bytes
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.record.schema import Edition, full_record, project
+from portal.letters.seal.signer import seal_pdf
+from portal.letters.verification.verifier import StepName, verify_bytes
+from portal.lib.pdf.image_resize import drawing, photograph
+from portal.lib.pdf.images import described, read_image
 from portal.members import service as members
-from portal.paper.pictures import described, read_image
-from portal.paper.reducing import drawing, photograph
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import seated, submit
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter
 from tests.letters.seal_examples import AT, LOG, entry_about, proof_about, sealer
-from tests.paper.test_reducing import picture
-from tests.whole.proof import page, text_of
-from tests.whole.small import seated, submit
-from tests.works.lists import set_stage
+from tests.lib.pdf.test_image_resize import picture
+from tests.works.sample_lists import set_stage
 
 LOGO = drawing(picture(colour="navy"), (100, 100))
 STILL = photograph(picture(colour="orange"), (100, 100))

@@ -8,16 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from portal.letters.archival import archival_copy
-from portal.letters.layout import letter_pdf
-from portal.letters.seal import load_sealer, seal_pdf
-from portal.letters.stamping import Authority
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.seal.long_term import archival_copy
+from portal.letters.seal.signer import load_sealer, seal_pdf
+from portal.letters.seal.timestamps import Authority
 from tests.letters.authorities import Authorities
 from tests.letters.seal_examples import AT, projection_of, stand_in_pdf
 from tests.letters.specimens import SPECIMENS
-from tests.needs import jars, tool
-from tests.paper.examples import MEMBERS, projection, sample, table, works
-from tests.tiers import SOAK
+from tests.lib.pdf.examples import MEMBERS, projection, sample, table, works
+from tests.support.programs import jars, tool
+from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.integration
 

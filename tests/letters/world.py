@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from portal.config import Settings
-from portal.letters.house import House, open_house
+from portal.letters.installation import House, open_house
 
 SECRET = "a secret of the tests, long enough to be one"
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from portal import db
+from portal.core.actor import system_act
+from portal.core.digest import digest_bytes
 from portal.identity import service as identity
-from portal.kernel.act import system_act
-from portal.kernel.digest import digest_bytes
 from portal.members import service as members
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.kernel.act import Role
+from portal.core.actor import Role
 from portal.members.authority_rules import (
     BINDING,
     MAX_BYTES,
@@ -22,7 +22,7 @@ from portal.members.authority_rules import (
     kept_name,
     media_type,
 )
-from portal.members.model import AUTHORITY_MOVES, AuthorityState
+from portal.members.models import AUTHORITY_MOVES, AuthorityState
 from tests.members.conftest import PDF
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)

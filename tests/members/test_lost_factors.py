@@ -5,13 +5,13 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
+from portal.core.actor import Permission, Proof, Role, about_of, system_act
+from portal.core.errors import Conflict, Forbidden, ProofNeeded
 from portal.identity import service as identity
-from portal.kernel.act import Permission, Proof, Role, about_of, system_act
-from portal.kernel.errors import Conflict, Forbidden, ProofNeeded
 from portal.members import service as members
 from tests.conftest import make_act
 from tests.members.conftest import PASSWORD, give_seat, make_member, make_person
-from tests.signed_in import begin, with_an_app
+from tests.support.sessions import begin, with_an_app
 
 
 @pytest.fixture

@@ -6,11 +6,11 @@ from datetime import timedelta
 import pytest
 
 from portal import db
-from portal.kernel.act import Role, system_act
-from portal.kernel.errors import NotFound, Refused
+from portal.core.actor import Role, system_act
+from portal.core.errors import NotFound, Refused
 from portal.notifications import bounces, dsn, outbox
 from portal.notifications.delivery import SmtpMailer, deliver_due
-from portal.notifications.model import MessageState
+from portal.notifications.models import MessageState
 from tests.conftest import make_act
 from tests.notifications.test_delivery import AT, add, rows, smtp, use
 

@@ -14,12 +14,12 @@ from aiosmtpd.controller import Controller
 from sqlalchemy import select
 
 from portal import db
-from portal.kernel.act import system_act
-from portal.kernel.sentence import LANGUAGES
+from portal.core.actor import system_act
+from portal.core.i18n.messages import LANGUAGES
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.delivery import InboxMailer, SmtpMailer, deliver_due, written
 from portal.notifications.mailer import Rejected
-from portal.notifications.model import Message, MessageState
+from portal.notifications.models import Message, MessageState
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 CONTEXT = {

@@ -8,12 +8,12 @@ import sqlalchemy as sa
 from sqlalchemy import select
 
 from portal import db
-from portal.kernel.act import Role, system_act
-from portal.kernel.errors import Conflict, Forbidden
+from portal.core.actor import Role, system_act
+from portal.core.errors import Conflict, Forbidden
 from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import Rejected
-from portal.notifications.model import MESSAGE_MOVES, Message, MessageState
+from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 from tests.conftest import make_act
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)

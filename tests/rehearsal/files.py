@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from portal.app import make_worker
-from portal.rehearsal import rehearsal
+from portal.rehearsal import runner
 from tests.cli.runner import run_command
 
 EDITIONS = ("addressee", "public")
@@ -62,7 +62,7 @@ def rehearse(
     approve: int | None = None, order: str = "gojuon",
 ) -> bool:  # fmt: skip
     """The rehearsal in this process."""
-    return rehearsal.rehearse(
+    return runner.rehearse(
         given.members, works or given.works, given.out,
         brief=brief, quorum_rule=quorum, approve=approve, order=order, make_worker=make_worker, language="en",
     )  # fmt: skip

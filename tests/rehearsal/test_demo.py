@@ -10,13 +10,13 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.config import Settings
+from portal.core.actor import Role, system_act
+from portal.core.errors import Refused
 from portal.identity import service as identity
-from portal.kernel.act import Role, system_act
-from portal.kernel.errors import Refused
-from portal.letters.house import House, open_house
+from portal.letters.installation import House, open_house
 from portal.members import service as members
 from portal.notifications import delivery, mailer
-from portal.rehearsal import demo, play
+from portal.rehearsal import demo, scenario
 from portal.rehearsal.inputs import EXAMPLE
 from portal.signoffs import service as signoffs
 from portal.works import service as works
@@ -51,7 +51,7 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: House, datab
 
     buttons, ordinary = lines
     assert "http://localhost:8000/sign-in" in buttons
-    for detail in (demo.STAFF_EMAIL, play.PASSWORD, "http://localhost:8000/inbox/authenticator"):
+    for detail in (demo.STAFF_EMAIL, scenario.PASSWORD, "http://localhost:8000/inbox/authenticator"):
         assert detail in ordinary
     assert "デモ用ユーザー" in demo.ensure(datetime.now(UTC), house, language="ja")[0]
     behind_proxy = replace(house, settings=replace(house.settings, trusted_proxies=1))
@@ -59,7 +59,7 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: House, datab
     assert "RENSHO_TRUSTED_PROXIES" in warning
 
     users = db.read(demo.list_sign_in_users, system_act(datetime.now(UTC)))
-    roles = {user.email: sign_in(user.email, play.PASSWORD) for user in users}
+    roles = {user.email: sign_in(user.email, scenario.PASSWORD) for user in users}
     assert Role.case_manager in roles[demo.STAFF_EMAIL]
     assert Role.officer in roles[demo.OFFICER_EMAIL]
     assert all(Role.signatory in roles[address] for address in demo.SHOWN)

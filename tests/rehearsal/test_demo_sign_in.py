@@ -14,16 +14,16 @@ from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
 from portal import db
+from portal.core.actor import Act, FactorKind, Role, system_act
+from portal.core.errors import NotFound
 from portal.identity import service as identity
-from portal.kernel.act import Act, FactorKind, Role, system_act
-from portal.kernel.errors import NotFound
 from portal.members import service as members
-from portal.rehearsal import demo, play
+from portal.rehearsal import demo, scenario
 from portal.signoffs import service as signoffs
+from tests.application import html_checks
+from tests.application.small_app import small_app, submit
 from tests.conftest import make_act
-from tests.signed_in import ask_for_proofs, client_for, with_an_app
-from tests.whole import proof
-from tests.whole.small import small_app, submit
+from tests.support.sessions import ask_for_proofs, client_for, with_an_app
 
 USERS = [
     demo.STAFF_EMAIL,
@@ -53,7 +53,7 @@ def now() -> Act:
     return system_act(datetime.now(UTC))
 
 
-def create_account(email: str, *, password: str = play.PASSWORD, demo_authenticator: bool = True) -> str:
+def create_account(email: str, *, password: str = scenario.PASSWORD, demo_authenticator: bool = True) -> str:
     person = db.run(
         identity.create_person, now(), email=email, name="試験 花子", language="ja", password=password
     )
@@ -73,7 +73,11 @@ def click_button(client: FlaskClient, email: str, **fields: str) -> TestResponse
 
 
 def list_buttons(html: str) -> list[str | None]:
-    return [button.get("value") for button in proof.page(html).iter("button") if button.get("name") == "user"]
+    return [
+        button.get("value")
+        for button in html_checks.page(html).iter("button")
+        if button.get("name") == "user"
+    ]
 
 
 def read_form(html: str, field: str) -> dict[str, str]:
@@ -98,7 +102,7 @@ def find_exposed(app: Flask, **request: Any) -> set[str]:
     client = app.test_client()
     page = client.get("/sign-in", **request).text
     token = read_form(page, "email")["csrf_token"]
-    credentials = {"csrf_token": token, "email": demo.STAFF_EMAIL, "password": play.PASSWORD}
+    credentials = {"csrf_token": token, "email": demo.STAFF_EMAIL, "password": scenario.PASSWORD}
     second_step = client.post("/sign-in", data=credentials, **request)
     assert second_step.status_code == 200
     inbox, codes = client.get("/inbox", **request), client.get("/inbox/authenticator", **request)
@@ -200,7 +204,7 @@ def test_button_keeps_the_language_and_a_local_target(app, target, expected):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
     assert click_button(client, demo.STAFF_EMAIL, next=target).location == expected
-    assert proof.page(client.get("/account").text).get("lang") == "en"
+    assert html_checks.page(client.get("/account").text).get("lang") == "en"
 
 
 def test_button_restores_a_form_sent_after_the_session_expired(app):
@@ -222,12 +226,12 @@ def test_password_is_prefilled_only_after_the_button_and_under_the_guard(app):
     # With two sessions, the account page has a form that ends the other one after an identity check.
     ordinary_client = client_for(app, person_id)
     assert read_form(ordinary_client.get("/account").text, "password")["password"] == ""
-    assert play.PASSWORD in client.get("/account").text
-    assert play.PASSWORD not in client.get("/account", headers={"Via": "1.1 proxy"}).text
-    changed = submit(client, "/account/password", on="/account", old=play.PASSWORD, new=OWN_PASSWORD)
+    assert scenario.PASSWORD in client.get("/account").text
+    assert scenario.PASSWORD not in client.get("/account", headers={"Via": "1.1 proxy"}).text
+    changed = submit(client, "/account/password", on="/account", old=scenario.PASSWORD, new=OWN_PASSWORD)
     assert changed.status_code == 303
     client_for(app, person_id)
-    assert play.PASSWORD not in client.get("/account").text
+    assert scenario.PASSWORD not in client.get("/account").text
 
 
 def test_identity_check_that_needs_a_code_links_to_the_codes(app):
@@ -242,7 +246,7 @@ def act_as(email: str) -> Act:
     seats = db.read(
         lambda session, _act: members.seats_of(session, identity.find_person(session, email).id), now()
     )
-    return play.acting(seats[0], datetime.now(UTC))
+    return scenario.acting(seats[0], datetime.now(UTC))
 
 
 def test_newcomer_approves_countersigns_and_issues_without_typing_credentials(app):
@@ -263,7 +267,7 @@ def test_newcomer_approves_countersigns_and_issues_without_typing_credentials(ap
     db.run(signoffs.close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
     click_button(client, demo.OFFICER_EMAIL)
     refusal_form = read_form(client.get(f"/rounds/{vote.id}/countersign").text, "refuse-password")
-    assert refusal_form["refuse-password"] == play.PASSWORD
+    assert refusal_form["refuse-password"] == scenario.PASSWORD
     confirm(demo.OFFICER_EMAIL, f"/rounds/{vote.id}/countersign")
     confirm(demo.STAFF_EMAIL, f"/letters/{vote.letter_id}/issue")
 

@@ -7,22 +7,22 @@ from types import SimpleNamespace
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Proof, Role, new_id, system_act
+from portal.core.digest import digest_bytes, digest_of
 from portal.drafting import service as drafting
-from portal.drafting import shipped
-from portal.drafting.brief import read_toml
+from portal.drafting.composition.brief import read_toml
+from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
 from portal.identity import service as identity
-from portal.kernel.act import Act, Proof, Role, new_id, system_act
-from portal.kernel.digest import digest_bytes, digest_of
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts import Shown
-from tests.again import filled
+from portal.signoffs.receipts.document import Shown
 from tests.conftest import make_act
+from tests.support.db_snapshots import filled
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 DEADLINE = AT + timedelta(days=14)
-EXAMPLE = shipped.example("brief.toml", max(AT.date(), datetime.now(UTC).date()))
+EXAMPLE = examples.example("brief.toml", max(AT.date(), datetime.now(UTC).date()))
 DUE = re.search(r"^deadline = (\S+)$", EXAMPLE, re.MULTILINE)[1]
 """When the letter's demands are due, as its text has it; the pages look at the clock on the wall."""
 LATER = (date.fromisoformat(DUE) + timedelta(weeks=4)).isoformat()

@@ -8,15 +8,15 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.kernel.act import Proof, Role, system_act
-from portal.kernel.errors import Forbidden, Refused
+from portal.core.actor import Proof, Role, system_act
+from portal.core.errors import Forbidden, Refused
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from tests.conftest import make_act
 from tests.members.conftest import PDF as DOCUMENT
 from tests.members.conftest import STORE, basis
 from tests.signoffs.stage import AT
-from tests.signoffs.test_race import at_once
+from tests.signoffs.test_races import at_once
 
 
 @pytest.fixture
@@ -131,7 +131,7 @@ def test_an_officer_without_authority_countersigns_nothing(signed_for):
 
 
 def _countersigned(stage):
-    from portal.signoffs.model import Countersignature
+    from portal.signoffs.models import Countersignature
 
     stage.countersign(1)
     with db.current().readers() as session:
@@ -157,7 +157,7 @@ def test_signing_and_withdrawing_at_once(signed_for):
 
 def test_a_withdrawal_waits_for_the_act_that_was_there_before(signed_for, monkeypatch):
     """Made certain: the act has read the authority and pauses; the withdrawal comes; the seat's lock orders them."""
-    from portal.members import authority
+    from portal.members.seats import authority
 
     claim, read, gone = standing_claim(signed_for), threading.Event(), threading.Event()
     views = authority.seat_views
@@ -182,8 +182,8 @@ def test_a_withdrawal_waits_for_the_act_that_was_there_before(signed_for, monkey
 
 
 def test_the_proof_of_another_round_signs_nothing(signed_for):
-    from portal.kernel.act import Permission, about_of
-    from portal.kernel.errors import ProofNeeded
+    from portal.core.actor import Permission, about_of
+    from portal.core.errors import ProofNeeded
 
     member_id = signed_for.member_ids[0]
     stale = Proof(Permission.signoff_place, about_of("another round"), AT)

@@ -9,15 +9,15 @@ import pytest
 from babel import Locale
 
 from portal import db
-from portal.kernel.act import system_act
-from portal.letters import pictured
-from portal.letters.certificate import certificate_pdf
-from portal.letters.layout import letter_pdf
+from portal.core.actor import system_act
+from portal.letters.pdf.certificate import certificate_pdf
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.record import images
 from portal.letters.service import full_record_of
-from portal.letters.verification_pdf import SealedPdf
-from portal.signoffs import receipt_paper
-from portal.signoffs.proving_paper import check_paper
-from portal.signoffs.receipt_paper import EMBEDDED, ReceiptLayout, receipt_pdf
+from portal.letters.verification.pdf_reader import SealedPdf
+from portal.signoffs.receipts import pdf
+from portal.signoffs.receipts.pdf import EMBEDDED, ReceiptLayout, receipt_pdf
+from portal.signoffs.receipts.pdf_verification import check_paper
 from tests.upgrade.conftest import BASELINES, run_command
 
 ANSWER_KINDS = ("approve", "reservation", "abstain", "decline", "withdraw", "recorded")
@@ -40,7 +40,7 @@ class PrefixCatalogue(gettext.NullTranslations):
 @pytest.fixture
 def garbled_wording(monkeypatch):
     """Change every message in every language, English included, and make all CLDR data unusable."""
-    monkeypatch.setattr("portal.kernel.sentence.catalogue", PrefixCatalogue)
+    monkeypatch.setattr("portal.core.i18n.messages.catalogue", PrefixCatalogue)
     monkeypatch.setattr(Locale, "_data", property(lambda _locale: pytest.fail("CLDR data was read")))
 
 
@@ -71,7 +71,7 @@ def test_receipt_verifies_with_garbled_wording(baseline, kind, language):
 
 
 def test_receipt_verifies_without_its_ui_language(baseline, monkeypatch):
-    monkeypatch.setattr("portal.signoffs.proving_paper.LANGUAGES", ("en",))
+    monkeypatch.setattr("portal.signoffs.receipts.pdf_verification.LANGUAGES", ("en",))
     assert check_paper(*read_receipt(baseline, "abstain.ja.pdf")).holds
 
 
@@ -79,8 +79,8 @@ def test_receipt_verifies_without_its_ui_language(baseline, monkeypatch):
 def test_unversioned_receipt_in_a_third_language_needs_the_operators_catalogue(baseline, monkeypatch):
     receipt = read_receipt(baseline, "third-language.pdf")
     assert not check_paper(*receipt).holds
-    monkeypatch.setattr("portal.kernel.sentence.catalogue", PrefixCatalogue)
-    monkeypatch.setattr("portal.signoffs.proving_paper.LANGUAGES", ("en", "de", "ja"))
+    monkeypatch.setattr("portal.core.i18n.messages.catalogue", PrefixCatalogue)
+    monkeypatch.setattr("portal.signoffs.receipts.pdf_verification.LANGUAGES", ("en", "de", "ja"))
     assert check_paper(*receipt).holds
 
 
@@ -94,7 +94,7 @@ def test_new_receipts_use_only_languages_with_frozen_wording(baseline, requested
 def test_a_new_layout_prints_new_receipts_and_old_ones_still_verify(baseline, monkeypatch):
     old_pdf, proof, vkey = read_receipt(baseline, "abstain.en.pdf")
     layout = ReceiptLayout(lambda _proof, language: f"new layout in {language}".encode(), ("en", "de"))
-    monkeypatch.setitem(receipt_paper.LAYOUTS, max(receipt_paper.LAYOUTS) + 1, layout)
+    monkeypatch.setitem(pdf.LAYOUTS, max(pdf.LAYOUTS) + 1, layout)
     assert receipt_pdf(proof, "de") == b"new layout in de"
     assert check_paper(b"new layout in de", proof, vkey).holds
     assert check_paper(old_pdf, proof, vkey).holds
@@ -106,13 +106,13 @@ def test_letter_renders_unchanged_with_garbled_wording(baseline, edition):
     pdf = SealedPdf((baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes())
     files = pdf.embedded_files()
     record = json.loads(files[f"record.{edition}.json"])
-    pictures = pdf.pictures(frozenset(picture["drawn"] for picture in pictured.named(record)))
+    pictures = pdf.pictures(frozenset(picture["drawn"] for picture in images.named(record)))
     assert pdf.differs_from(letter_pdf(record, files[f"schedule.{edition}.csv"], pictures)) is None
 
 
 def test_certificate_renders_unchanged_with_garbled_wording(upgraded_app, baseline, request):
     record = db.read(full_record_of, system_act(datetime.now(UTC)), baseline.manifest["issue"])
-    pictures = pictured.fetched(record, upgraded_app.extensions["rensho-house"].files.get)
+    pictures = images.fetched(record, upgraded_app.extensions["rensho-house"].files.get)
     request.getfixturevalue("garbled_wording")
     assert (
         certificate_pdf(record, pictures)

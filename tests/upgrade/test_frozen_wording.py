@@ -8,11 +8,11 @@ from itertools import product
 
 import pytest
 
-from portal.kernel.addressing import addressee_block
-from portal.kernel.digest import digest_of
-from portal.letters import layout_words
-from portal.signoffs import coalition
-from portal.signoffs.receipt_v1_wording import Wording
+from portal.core.digest import digest_of
+from portal.core.i18n.salutations import addressee_block
+from portal.letters.pdf import labels
+from portal.signoffs.receipts.layout_v1_labels import Wording
+from portal.signoffs.rounds import coalition
 
 LANGUAGES = ("en", "ja")
 
@@ -28,11 +28,11 @@ def collect_letter_wording():
         for total, named, first in product((None, 1, 3, 1200), (1, 3), range(4))
     ]
     return [
-        layout_words.WORDS,
-        layout_words.KINDS,
-        [layout_words.REHEARSAL_STAMP, layout_words.DRAFT_STAMP],
-        [layout_words.language_word(tag, language) for tag, language in product(tags, LANGUAGES)],
-        [layout_words.instant(f"2027-{month:02}-05T00:05:00Z", "en") for month in range(1, 13)],
+        labels.WORDS,
+        labels.KINDS,
+        [labels.REHEARSAL_STAMP, labels.DRAFT_STAMP],
+        [labels.language_word(tag, language) for tag, language in product(tags, LANGUAGES)],
+        [labels.instant(f"2027-{month:02}-05T00:05:00Z", "en") for month in range(1, 13)],
         [addressee_block("甲社", "", f"山田{honorific}", "ja") for honorific in honorifics],
         [addressee_block("甲社", "法務部", "", language) for language in LANGUAGES],
         [coalition.in_words(value, language) for value, language in product(coalitions, LANGUAGES)],

@@ -4,15 +4,15 @@ import gzip
 import re
 import tomllib
 from hashlib import sha256
-from pathlib import Path
 
 import pytest
 from flask import Flask
 from flask.testing import FlaskClient
 
+from portal.config import ROOT
 from portal.web import assets
 
-STATIC = Path(__file__).resolve().parents[2] / "static"
+STATIC = ROOT / "static"
 
 
 @pytest.mark.parametrize("kind", ["css", "js"])

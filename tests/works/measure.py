@@ -20,10 +20,12 @@ import xlsxwriter
 
 from portal import db
 from portal.app import load_models
-from portal.kernel.act import new_id
-from portal.works import finding, tables, uploads
+from portal.core.actor import new_id
 from portal.works import service as works
-from tests.works.lists import Stage, set_stage
+from portal.works.formats import spreadsheet
+from portal.works.lists import uploads
+from portal.works.search import service as search
+from tests.works.sample_lists import Stage, set_stage
 
 ROWS = 100_000
 HEADINGS = ("自社コード", "題名", "ヨミ", "英語題名", "種別", "初公表", "ISBN", "地域", "共同権利者", "URL")
@@ -137,7 +139,7 @@ def imported(stage: Stage, data: bytes, measured: Measured) -> None:
     """Read, look, confirm, submit: each step as the worker does it."""
     act, here = stage.one, stage.here(stage.one)
     with measured(READ):
-        result = tables.read(data)
+        result = spreadsheet.read(data)
     with measured(COMPARE):
         compared = db.read(uploads.compare, act, **here, result=result)
     upload, count = new_id(), len(result.rows)
@@ -154,7 +156,7 @@ def imported(stage: Stage, data: bytes, measured: Measured) -> None:
     with measured(SUBMIT):
         found = db.run(works.submit, act, **here, consent="public")
     with measured(FOUND):
-        db.run(finding.index_submission, act, submission_id=found.id)
+        db.run(search.index_submission, act, submission_id=found.id)
 
 
 def looked_at(stage: Stage, measured: Measured) -> None:

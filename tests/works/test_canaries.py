@@ -23,24 +23,23 @@ from werkzeug.test import TestResponse
 
 from portal import db
 from portal.audit import log
-from portal.kernel.act import STAFF_ROLES, Act, new_id, system_act
+from portal.core.actor import STAFF_ROLES, Act, new_id, system_act
 from portal.members import service as members
-from portal.rehearsal import play
+from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.works import exports
 from portal.works import service as works
-from portal.works.identifiers import check
-from portal.works.rows import CoOwner, Kind, Listing, OtherTitle, Right, Role, WorkRow
-from portal.works.tables import read
-from tests.access import BY_TOKEN
+from portal.works.fields.identifiers import check
+from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, WorkRow
+from portal.works.formats.spreadsheet import read
+from tests.application.html_checks import ProofingClient, page, text_of
+from tests.application.rows import insert
+from tests.application.small_app import seated, small_app
+from tests.application.test_log_privacy import served
+from tests.devtools.access_docs import BY_TOKEN
 from tests.journeys.stage import an_officer, the_brief
-from tests.paper.reading import text_of as paper_of
-from tests.whole.proof import ProofingClient, page, text_of
-from tests.whole.rows import insert
-from tests.whole.small import seated, small_app
-from tests.whole.test_log_tells_nothing import served
-
-from .lists import MIST, ROCKET, Stage, set_stage
+from tests.lib.pdf.poppler import text_of as paper_of
+from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
 
 SUBMITTED = frozenset(
     [
@@ -160,7 +159,7 @@ def _in_the_vote(stage: Stage) -> dict[str, str]:
     here = {**stage.here(stage.one), "submission_id": found.id}
     db.run(works.remark, stage.staff, **here, number=1, text="canaryunsent")
     db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
-    revision = play.publish_draft(stage.staff, stage.campaign_id, the_brief(), "First.")
+    revision = scenario.publish_draft(stage.staff, stage.campaign_id, the_brief(), "First.")
     deadline = stage.staff.at + timedelta(days=14)
     round_ = db.run(
         signoffs.open_round, stage.staff, letter_id=revision.letter_id, rule="1", deadline=deadline

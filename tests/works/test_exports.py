@@ -12,15 +12,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.kernel.digest import digest_of
-from portal.kernel.errors import Conflict, NotFound
-from portal.works import exports, tdmrep
-from portal.works.checking import Works
-from portal.works.rows import CoOwner, Kind, OtherTitle, WorkRow, from_json
-from tests.whole.proof import page, text_of
-from tests.whole.small import seated, submit
-
-from .lists import MIST, ROCKET, Stage, set_stage
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, NotFound
+from portal.works import exports
+from portal.works.fields.validation import Works
+from portal.works.fields.work import CoOwner, Kind, OtherTitle, WorkRow, from_json
+from portal.works.formats import tdmrep
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import seated, submit
+from tests.works.sample_lists import MIST, ROCKET, Stage, set_stage
 
 HOLDER = tdmrep.Holder("株式会社霧灯", "rights@mist.example")
 FOLDER = WorkRow("塩の道", kind=Kind.film, url="https://mist.example/salt/", reserved=True)
@@ -255,7 +255,7 @@ def test_where_nothing_is_reserved_there_is_no_button_and_a_reason(app):
 
 
 def test_a_large_submission_leads_back_to_itself(app, monkeypatch):
-    monkeypatch.setattr("portal.works.tables.SMALL_ROWS", 1)
+    monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", 1)
     stage = set_stage()
     sent = stage.give(stage.one, FOLDER, PAGE)
     staff = seated(app, stage.staff)

@@ -9,20 +9,19 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.kernel.act import POLICY, Permission, Role
-from portal.kernel.digest import digest_of
-from portal.kernel.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.actor import POLICY, Permission, Role
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
 from portal.works import service as works
-from portal.works.columns import Column
-from portal.works.identifiers import check
-from portal.works.model import LIST_MOVES, ListState
-from portal.works.rows import CoOwner, Kind, Listing, WorkRow
-from portal.works.submissions import rows_digest
-from portal.works.tables import read
+from portal.works.fields.columns import Column
+from portal.works.fields.identifiers import check
+from portal.works.fields.work import CoOwner, Kind, Listing, WorkRow
+from portal.works.formats.spreadsheet import read
+from portal.works.models import LIST_MOVES, ListState
+from portal.works.submissions.service import rows_digest
+from tests.application.rows import insert
 from tests.conftest import make_act
-from tests.whole.rows import insert
-
-from .lists import AT, MIST, ROCKET, Stage, set_stage
+from tests.works.sample_lists import AT, MIST, ROCKET, Stage, set_stage
 
 
 @pytest.fixture

@@ -6,9 +6,8 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import WITH_FILE, Group
-from portal.api.scopes import Scope
-from portal.api.shapes import (
+from portal.api.rest.operations import WITH_FILE, Group
+from portal.api.rest.schemas import (
     Address,
     Download,
     Given,
@@ -25,12 +24,13 @@ from portal.api.shapes import (
     Texts,
     Upload,
 )
+from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission, require
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import say
 from portal.evidence import service as evidence
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.errors import Invalid, Problem
-from portal.kernel.sentence import say
-from portal.letters.house import House
+from portal.letters.installation import House
 from portal.members import service as members
 
 api = Group("campaigns", say("Campaigns"))

@@ -7,14 +7,14 @@ from zoneinfo import ZoneInfo
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import WITH_FILE, Group
-from portal.api.scopes import Scope
-from portal.api.shapes import WHOLE, Given, Id, Instant, Line, Page, Paging, Prose, Shown, Texts, Upload
+from portal.api.rest.operations import WITH_FILE, Group
+from portal.api.rest.schemas import WHOLE, Given, Id, Instant, Line, Page, Paging, Prose, Shown, Texts, Upload
+from portal.api.rest.scopes import Scope
+from portal.core.actor import Act, Permission, require
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import say
 from portal.correspondence import service as correspondence
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.errors import Invalid, Problem
-from portal.kernel.sentence import say
-from portal.letters.house import House
+from portal.letters.installation import House
 
 api = Group("deliveries", say("Correspondence"))
 READ, WRITE = Scope.deliveries_read, Scope.deliveries_write

@@ -6,17 +6,18 @@ from typing import Annotated, Any, Literal
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import Group
-from portal.api.scopes import Scope
-from portal.api.shapes import WHOLE, Download, Given, Id, IfMatch, Page, Paging, Prose, Shown, Texts
+from portal.api.rest.operations import Group
+from portal.api.rest.schemas import WHOLE, Download, Given, Id, IfMatch, Page, Paging, Prose, Shown, Texts
+from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.drafting import brief as briefs
-from portal.drafting import commenting, library, proposed
+from portal.core.actor import Act, Permission, require
+from portal.core.digest import digest_of
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import say
 from portal.drafting import service as drafting
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.digest import digest_of
-from portal.kernel.errors import Invalid, Problem
-from portal.kernel.sentence import say
+from portal.drafting.composition import brief as briefs
+from portal.drafting.composition import library
+from portal.drafting.discussion import comments, proposal_queries
 from portal.letters import service as letters
 
 api = Group("letters", say("Letters"))
@@ -234,7 +235,7 @@ def get_revision(session: Session, act: Act, revision_id: Id) -> RevisionText:
 def list_comments(session: Session, act: Act, letter_id: Id, paging: Paging) -> Page[Comment]:
     """On all its revisions, as far as the seat may read them."""
     latest = drafting.letter(session, act, letter_id=letter_id).latest
-    threads = commenting.threads(session, act, revision_id=latest.id) if latest else ()
+    threads = comments.threads(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
         Comment.of(thread, **vars(one), member_id=one.author.member_id)
         for thread in threads
@@ -246,7 +247,7 @@ def list_comments(session: Session, act: Act, letter_id: Id, paging: Paging) -> 
 def list_proposals(session: Session, act: Act, letter_id: Id, paging: Paging) -> Page[Proposal]:
     """For all its revisions, as far as the seat may read them."""
     latest = drafting.letter(session, act, letter_id=letter_id).latest
-    found = proposed.proposals(session, act, revision_id=latest.id) if latest else ()
+    found = proposal_queries.proposals(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
         Proposal.of(one, member_id=one.author.member_id, kind=one.change.kind) for one in found
     )

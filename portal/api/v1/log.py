@@ -6,14 +6,14 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import Group
-from portal.api.scopes import Scope
-from portal.api.shapes import Counting, Page, Paging, Shown
+from portal.api.rest.operations import Group
+from portal.api.rest.schemas import Counting, Page, Paging, Shown
+from portal.api.rest.scopes import Scope
 from portal.audit import log
-from portal.kernel.act import Act
-from portal.kernel.errors import NotFound
-from portal.kernel.sentence import say
-from portal.letters.house import House
+from portal.core.actor import Act
+from portal.core.errors import NotFound
+from portal.core.i18n.messages import say
+from portal.letters.installation import House
 from portal.notifications import outbox
 
 api = Group("log", say("Log"))

@@ -6,12 +6,12 @@ from typing import Annotated, Literal
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import Group
-from portal.api.scopes import Scope
-from portal.api.shapes import WHOLE, Given, Id, IfMatch, Line, Page, Paging, Shown, Texts, Upload
-from portal.kernel.act import Act
-from portal.kernel.errors import Invalid, NotFound
-from portal.kernel.sentence import say
+from portal.api.rest.operations import Group
+from portal.api.rest.schemas import WHOLE, Given, Id, IfMatch, Line, Page, Paging, Shown, Texts, Upload
+from portal.api.rest.scopes import Scope
+from portal.core.actor import Act
+from portal.core.errors import Invalid, NotFound
+from portal.core.i18n.messages import say
 from portal.members import service as members
 
 api = Group("members", say("Members and people"))

@@ -6,18 +6,12 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import Group
-from portal.api.shapes import (
-    Given,
-    Page,
-    Paging,
-    Shown,
-    Texts,
-)
-from portal.kernel.act import Act
-from portal.kernel.sentence import say
-from portal.letters import checking
+from portal.api.rest.operations import Group
+from portal.api.rest.schemas import Given, Page, Paging, Shown, Texts
+from portal.core.actor import Act
+from portal.core.i18n.messages import say
 from portal.letters import service as letters
+from portal.letters.verification import service as verification
 
 api = Group("public", say("Published letters"))
 
@@ -154,7 +148,7 @@ def get_letter(
     say("Ask whether a file is a letter"),
     asks=True,
     most_bytes=10_000,
-    counted=checking.count_check,
+    counted=verification.count_check,
 )
 def verify(session: Session, _act: Act, body: FileDigest) -> Registration:
     """Whether it is a registered original, and whether its letter still stands. Send no file."""

@@ -6,17 +6,18 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import Group
-from portal.api.scopes import Scope
-from portal.api.shapes import WHOLE, Given, Id, IfMatch, Instant, Page, Paging, Reason, Shown, Texts
+from portal.api.rest.operations import Group
+from portal.api.rest.schemas import WHOLE, Given, Id, IfMatch, Instant, Page, Paging, Reason, Shown, Texts
+from portal.api.rest.scopes import Scope
+from portal.core.actor import Act, Permission, require
+from portal.core.errors import Stale
+from portal.core.i18n.messages import say
 from portal.drafting import service as drafting
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.errors import Stale
-from portal.kernel.sentence import say
-from portal.letters.house import House
-from portal.signoffs import counting, reminding
+from portal.letters.installation import House
 from portal.signoffs import service as signoffs
-from portal.signoffs.readiness import SealFacts
+from portal.signoffs import tally
+from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds.readiness import SealFacts
 
 api = Group("rounds", say("Votes"))
 READ, WRITE = Scope.rounds_read, Scope.rounds_write
@@ -166,8 +167,8 @@ def get_quorum(session: Session, act: Act, round_id: Id) -> Quorum:
 def list_signoffs(session: Session, act: Act, round_id: Id, paging: Paging) -> Page[SignoffState]:
     """A line for each member of the roll. Who withdrew before the letter had its number has not answered."""
     at = _counted_at(session, act, round_id)
-    given = counting.answers(session, round_id)
-    states = counting.bearings(session, round_id, given, at)
+    given = tally.answers(session, round_id)
+    states = tally.bearings(session, round_id, given, at)
     lines = (
         SignoffState.of(
             one,
@@ -183,7 +184,7 @@ def list_signoffs(session: Session, act: Act, round_id: Id, paging: Paging) -> P
 @api.at("POST /rounds/{round_id}/remind", WRITE, say("Remind who has not answered"))
 def remind_round(session: Session, act: Act, round_id: Id) -> Reminded:
     """Nobody twice within a day, nor more often than the association allows."""
-    return Reminded.of(reminding.remind(session, act, round_id=round_id))
+    return Reminded.of(reminders.remind(session, act, round_id=round_id))
 
 
 @api.at("POST /rounds/{round_id}/close", WRITE, say("Declare a vote carried"))

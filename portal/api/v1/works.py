@@ -6,13 +6,13 @@ from typing import Annotated, Any
 from pydantic import Field
 from sqlalchemy.orm import Session
 
-from portal.api.operations import Group
-from portal.api.scopes import Scope
-from portal.api.shapes import Counting, Id, Page, Paging, Reason, Shown
+from portal.api.rest.operations import Group
+from portal.api.rest.schemas import Counting, Id, Page, Paging, Reason, Shown
+from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.kernel.act import Act, Permission, require
-from portal.kernel.digest import digest_of
-from portal.kernel.sentence import say
+from portal.core.actor import Act, Permission, require
+from portal.core.digest import digest_of
+from portal.core.i18n.messages import say
 from portal.works import service as works
 
 api = Group("works", say("Works lists"))

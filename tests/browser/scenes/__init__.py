@@ -5,8 +5,8 @@ Each is brought about as people bring it about, in the browser, and looked at li
 
 from playwright.sync_api import Browser
 
-from tests.browser.scenes import campaigning, inviting, people, programs, refusing, signing_in, voting
-from tests.browser.scenes.directing import Director
+from tests.browser.scenes import api, campaigns, errors, invitations, people, sign_in, votes
+from tests.browser.scenes.director import Director
 from tests.browser.site import Site
 from tests.browser.walk import Found, Seen
 
@@ -22,30 +22,30 @@ def play_scenes(
     """All scenes that the portal's state allows. *found* are the pages that each visitor reaches."""
     director = Director(browser, site, language, seen, axe)
     if site.state == "in the vote":
-        refusing.refusals(director)
-        inviting.an_invitation(director)
-        signing_in.a_lost_password(director)
-        signing_in.a_companys_provider(director)
-        signing_in.second_factors(director)
-        signing_in.an_account(director)
-        campaigning.tables_with_mistakes(director)
-        refusing.forms_sent_empty(director, found)
-        inviting.many_at_once(director)
-        inviting.invitations_answered(director)
-        inviting.an_invitation_of_somebody_known(director)
+        errors.refusals(director)
+        invitations.an_invitation(director)
+        sign_in.a_lost_password(director)
+        sign_in.a_companys_provider(director)
+        sign_in.second_factors(director)
+        sign_in.an_account(director)
+        campaigns.tables_with_mistakes(director)
+        errors.forms_sent_empty(director, found)
+        invitations.many_at_once(director)
+        invitations.invitations_answered(director)
+        invitations.an_invitation_of_somebody_known(director)
         people.an_authority(director)
         people.an_account_shut(director)
         people.companies_that_belong_together(director)
-        programs.a_token_and_a_webhook(director)
-        campaigning.a_vote_being_prepared(director)
-        campaigning.a_reservation(director)
-        campaigning.a_title_of_two(director)
-        voting.an_answer_heard(director)
-        voting.a_slip_corrected(director)
-        campaigning.the_vote_goes_on(director)
+        api.a_token_and_a_webhook(director)
+        campaigns.a_vote_being_prepared(director)
+        campaigns.a_reservation(director)
+        campaigns.a_title_of_two(director)
+        votes.an_answer_heard(director)
+        votes.a_slip_corrected(director)
+        campaigns.the_vote_goes_on(director)
     else:
-        campaigning.letters_checked(director)
-        refusing.forms_sent_empty(director, found)
-        campaigning.a_second_revision(director)
-        campaigning.words_for_counsel(director)
-    refusing.something_breaks(director)
+        campaigns.letters_checked(director)
+        errors.forms_sent_empty(director, found)
+        campaigns.a_second_revision(director)
+        campaigns.words_for_counsel(director)
+    errors.something_breaks(director)

@@ -3,10 +3,10 @@
 from datetime import timedelta
 
 from portal import db
+from portal.core.actor import Role, system_act
 from portal.identity import service as identity
-from portal.kernel.act import Role, system_act
 from portal.members import service as members
-from tests.browser.scenes.directing import Director, arrives, send, staff
+from tests.browser.scenes.director import Director, arrives, send, staff
 from tests.browser.walk import Walker
 
 

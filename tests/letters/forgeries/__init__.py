@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from portal.letters.record import Edition
-from portal.letters.verification_verdict import StepName
+from portal.letters.record.schema import Edition
+from portal.letters.verification.verdict import StepName
 
 
 class Told(StrEnum):

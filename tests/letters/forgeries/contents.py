@@ -5,10 +5,10 @@ from datetime import timedelta
 from typing import Any
 from unittest.mock import patch
 
-from portal.letters import layout
-from portal.letters.layout import letter_pdf
-from portal.letters.seal import seal_pdf
-from portal.letters.verification_verdict import StepName
+from portal.letters.pdf import letter
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.seal.signer import seal_pdf
+from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import Letter, Shown, Told, forgery
 from tests.letters.forgeries.genuine import entry_of, letters, proofs_of
 from tests.letters.forgeries.tools import stamped
@@ -26,8 +26,8 @@ def printed(
     projection: Mapping[str, Any], schedule: bytes, *, embed: tuple[Mapping[str, Any], bytes]
 ) -> bytes:
     """The pages of one record with the files of another."""
-    attachments = layout._attachments(layout.Printed(embed[0]), embed[1])
-    with patch.object(layout, "_attachments", lambda *_: attachments):
+    attachments = letter._attachments(letter.Printed(embed[0]), embed[1])
+    with patch.object(letter, "_attachments", lambda *_: attachments):
         return letter_pdf(projection, schedule)
 
 
@@ -126,7 +126,7 @@ def the_proof_of_another_letter(letter: Letter) -> Shown:
 @forgery(StepName.log, "not signed", told=Told.log)
 def a_log_of_ones_own(letter: Letter) -> Shown:
     """A log under the association's name can be written by anybody, and proves whatever it is to prove."""
-    from portal.audit.note import Signer
+    from portal.audit.signed_note import Signer
 
     pdf = a_letter_that_was_never_issued(letter)
     return Shown(pdf, _logged(letter, pdf, Signer(LOG.name, b"\x66" * 32)))

@@ -3,11 +3,11 @@
 from functools import cache
 
 from portal.audit import merkle
-from portal.audit.note import Signer, TlogProof, sign_checkpoint
-from portal.kernel.digest import canonical, digest_bytes
-from portal.letters.layout import letter_pdf
-from portal.letters.record import Consent, Edition, ScheduledWork, Signatory, full_record, project
-from portal.letters.seal import seal_pdf
+from portal.audit.signed_note import Signer, TlogProof, sign_checkpoint
+from portal.core.digest import canonical, digest_bytes
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.record.schema import Consent, Edition, ScheduledWork, Signatory, full_record, project
+from portal.letters.seal.signer import seal_pdf
 from tests.letters.forgeries import Letter, Sealed
 from tests.letters.forgeries.tools import stamped
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, letter

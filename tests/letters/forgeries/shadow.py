@@ -8,8 +8,8 @@ prepared document was even issued: the log has an entry about it.
 from collections.abc import Callable
 from typing import Any
 
-from portal.letters.seal import seal_pdf
-from portal.letters.verification_verdict import StepName
+from portal.letters.seal.signer import seal_pdf
+from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import Letter, Sealed, Shown, forgery
 from tests.letters.forgeries.genuine import entry_of, proofs_of
 from tests.letters.forgeries.tools import (
@@ -151,12 +151,12 @@ def words_that_come_with_the_seal(letter: Letter) -> Shown:
     """The letter is untouched, and the seal's own update brings other words along, for later."""
     from unittest.mock import patch
 
-    from portal.letters import seal
+    from portal.letters.seal import signer
 
-    class Update(seal.Update):
+    class Update(signer.Update):
         def write(self, *arguments: Any) -> None:
             self.add_object(form(PAINT))
             super().write(*arguments)
 
-    with patch.object(seal, "Update", Update):
+    with patch.object(signer, "Update", Update):
         return issued(letter, letter.own.unsealed)

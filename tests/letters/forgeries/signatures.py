@@ -13,9 +13,9 @@ from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.sign.fields import SigFieldSpec
 from pyhanko.sign.signers import PdfSignatureMetadata, PdfSigner
 
-from portal.letters.layout import letter_pdf
-from portal.letters.seal import seal_pdf
-from portal.letters.verification_verdict import StepName
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.seal.signer import seal_pdf
+from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import Letter, forgery
 from tests.letters.forgeries.tools import (
     PAINT,

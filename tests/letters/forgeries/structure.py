@@ -7,7 +7,7 @@ from typing import Any
 from pyhanko.pdf_utils.reader import PdfFileReader
 from pyhanko.pdf_utils.writer import copy_into_new_writer
 
-from portal.letters.verification_verdict import StepName
+from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import Letter, forgery
 from tests.letters.forgeries.tools import PAINT, stream, words_of_first_page
 

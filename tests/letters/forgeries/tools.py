@@ -12,7 +12,7 @@ from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.letters.verification_signature import Place, find
+from portal.letters.verification.signature import Place, find
 
 name, text = generic.pdf_name, generic.pdf_string
 

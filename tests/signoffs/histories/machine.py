@@ -11,16 +11,16 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from portal import db
-from portal.kernel.act import new_id, system_act
-from portal.kernel.errors import Refused, Stale
-from portal.letters import issuing
+from portal.core.actor import new_id, system_act
+from portal.core.errors import Refused, Stale
 from portal.letters import service as letters
+from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
-from tests.signoffs.histories.correcting import Correcting
-from tests.signoffs.histories.drawing import PERSON, RULE, SAID, SELDOM, SIMPLE, WHO, YES
-from tests.signoffs.histories.ground import OFFICERS
-from tests.signoffs.histories.recording import Recording
-from tests.signoffs.histories.running import Running
+from tests.signoffs.histories.base import OFFICERS
+from tests.signoffs.histories.correction_steps import Correcting
+from tests.signoffs.histories.offline_steps import Recording
+from tests.signoffs.histories.runner import Running
+from tests.signoffs.histories.strategies import PERSON, RULE, SAID, SELDOM, SIMPLE, WHO, YES
 from tests.signoffs.histories.vote import Said
 
 
@@ -219,7 +219,7 @@ class Histories(Correcting, Recording, Running):
     def issue(self) -> None:
         """The letter gets its number; pressed again, it is the same letter."""
         against, letter_id = self.book.against_issuing(), self.letter_ids[-1]
-        made = self.try_to(against, issuing.reserve, self.staff, letter_id=letter_id, house=self.house)
+        made = self.try_to(against, issuance.reserve, self.staff, letter_id=letter_id, house=self.house)
         if made:
             self.book.issue()
             assert self.issues.setdefault(letter_id, made.id) == made.id, "a second letter"
@@ -231,7 +231,7 @@ class Histories(Correcting, Recording, Running):
         """The letter is sealed, as often as the worker tries; then published or withdrawn."""
         letter, issue_id = self.book.letter, self.issues[self.letter_ids[-1]]
         if step == "sealed":
-            issuing.seal(self.staff, issue_id=issue_id, house=self.house)
+            issuance.seal(self.staff, issue_id=issue_id, house=self.house)
             letter.issue = step if letter.issue == "reserved" else letter.issue
             self.check_editions(issue_id)
             return

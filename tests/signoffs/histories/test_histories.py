@@ -11,17 +11,19 @@ import pytest
 from hypothesis import Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from portal.drafting import checking
-from portal.letters import issuing
-from portal.signoffs import acts, preparing, rounds
+from portal.drafting.readiness import service as readiness
+from portal.letters.issuance import service as issuance
+from portal.signoffs.answers import preparation
+from portal.signoffs.answers import service as answers
+from portal.signoffs.rounds import closing
 from tests.letters.world import open_test_house
 from tests.signoffs.histories import soak
-from tests.signoffs.histories.beginning import STEPS
-from tests.signoffs.histories.drawing import SIMPLE, YES
-from tests.signoffs.histories.ground import make_world
+from tests.signoffs.histories.base import make_world
 from tests.signoffs.histories.machine import Histories
+from tests.signoffs.histories.setup_steps import STEPS
+from tests.signoffs.histories.strategies import SIMPLE, YES
 from tests.signoffs.histories.vote import Said
-from tests.tiers import SOAK
+from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.undisturbed  # each history is one transaction, which a failure would end
 
@@ -33,10 +35,10 @@ A_SEED = 9
 def house(tmp_path, monkeypatch):
     """What a step costs is the portal's decisions: letters are not drawn, nor their texts judged (as other tests do)."""
     monkeypatch.setattr(
-        issuing, "letter_pdf", lambda projection, schedule, _pictures: repr(projection).encode() + schedule
+        issuance, "letter_pdf", lambda projection, schedule, _pictures: repr(projection).encode() + schedule
     )
-    monkeypatch.setattr(issuing, "seal_pdf", lambda pdf, *_, **__: pdf)
-    monkeypatch.setattr(checking, "looked_at", lambda *_, **__: ())
+    monkeypatch.setattr(issuance, "seal_pdf", lambda pdf, *_, **__: pdf)
+    monkeypatch.setattr(readiness, "looked_at", lambda *_, **__: ())
     before = gc.get_threshold()
     gc.set_threshold(50_000, 20, 50)
     yield open_test_house(tmp_path / "house")
@@ -92,15 +94,15 @@ def tell(here, story):
 @pytest.mark.parametrize(
     ("module", "guard", "story"),
     [
-        (acts, "require_open", [*OPEN, ("look", 0), ("wait", 24, False), ("answer_what_was_seen", 0, 0, YES)]),
+        (answers, "require_open", [*OPEN, ("look", 0), ("wait", 24, False), ("answer_what_was_seen", 0, 0, YES)]),
         (
-            acts, "require_current",
+            answers, "require_current",
             [*OPEN, ("look", 0), ("works_list", 0, "return", 1), ("answer_what_was_seen", 0, 0, YES)],
         ),
-        (acts, "refuse_countersigning", [*CARRIED, ("withdraw", 0, 1)]),
-        (acts, "close_if_over", [*OPEN, ("answer", 0, 0, YES), ("answer", 1, 0, YES), ("wait", 24, False), ("withdraw", 0, 1)]),
-        (preparing, "on_what", [("begin", True, True), *OPEN[1:], ("look", 0), ("answer_what_was_seen", 0, 0, YES)]),
-        (rounds, "_require_issuable", [*CARRIED, ("issue",)]),
+        (answers, "refuse_countersigning", [*CARRIED, ("withdraw", 0, 1)]),
+        (answers, "close_if_over", [*OPEN, ("answer", 0, 0, YES), ("answer", 1, 0, YES), ("wait", 24, False), ("withdraw", 0, 1)]),
+        (preparation, "on_what", [("begin", True, True), *OPEN[1:], ("look", 0), ("answer_what_was_seen", 0, 0, YES)]),
+        (closing, "_require_issuable", [*CARRIED, ("issue",)]),
     ],
     ids=["too late", "another screen", "quorum lost", "after the deadline", "one person", "no officer"],
 )  # fmt: skip

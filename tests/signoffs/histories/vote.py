@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from tests.signoffs.brute import brute
+from tests.signoffs.quorum.brute_force import brute
 
 APPROVALS = {"approve", "approve_with_reservation"}
 

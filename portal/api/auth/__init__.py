@@ -1,0 +1,1 @@
+"""Tokens, bearer authentication, OAuth 2."""

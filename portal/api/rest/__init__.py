@@ -1,0 +1,1 @@
+"""The small framework: operations, schemas, scopes, idempotency."""

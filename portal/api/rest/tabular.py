@@ -1,0 +1,60 @@
+"""Answers of the API as rows and columns, for spreadsheets and scripts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, get_args
+
+from portal.api.rest.schemas import Shown
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import LANGUAGES, say
+from portal.lib.spreadsheets.writer import workbook
+from portal.works.formats.spreadsheet import csv_file
+
+TYPES: Final = {
+    "csv": "text/csv",
+    "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+}
+_SHEET_ROWS: Final = 1_048_576
+_CELL_CHARACTERS: Final = 32_767
+
+Items = Sequence[Mapping[str, Any]]
+
+
+def columns(shape: type[Shown], items: Items) -> Iterator[str]:
+    """The headings, from the shape: ``id``, ``names.ja``, ``proof.name``; an empty list has them too.
+
+    A text has a column for each language of the portal, and for any other that *items* hold.
+    """
+    for name, field in shape.model_fields.items():
+        within = [one.get(name) or {} for one in items]
+        optional = get_args(field.annotation)
+        kind = optional[0] if type(None) in optional else field.annotation
+        if kind == dict[str, str]:
+            others = {language for texts in within for language in texts} - set(LANGUAGES)
+            yield from (f"{name}.{language}" for language in (*LANGUAGES, *sorted(others)))
+        elif isinstance(kind, type) and issubclass(kind, Shown):
+            yield from (f"{name}.{inner}" for inner in columns(kind, within))
+        else:
+            yield name
+
+
+def rows(headings: Sequence[str], items: Items) -> list[list[str]]:
+    """The cells under *headings*: text as it is, nothing for null, anything else as JSON."""
+    return [[_cell(item, heading) for heading in headings] for item in items]
+
+
+def _cell(value: Any, heading: str) -> str:
+    for name in heading.split("."):
+        value = (value or {}).get(name)
+    return "" if value is None else value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+
+
+def file(kind: str, name: str, headings: Sequence[str], cells: Sequence[Sequence[str]]) -> bytes:
+    """A file of a *kind* of `TYPES`, without live formulas. Raises `Conflict` where a sheet would cut it."""
+    if kind == "csv":
+        return csv_file([headings, *cells])
+    if len(cells) >= _SHEET_ROWS or any(len(cell) > _CELL_CHARACTERS for row in cells for cell in row):
+        raise Conflict(say("This is more than a sheet or one of its cells holds. Take CSV."))
+    return workbook(name, headings, cells)

@@ -1,0 +1,190 @@
+"""The operations as routes: token, scope, shapes, versions and repetitions, the same way for all of them.
+
+To the sessions of the pages these routes are public: a cookie opens nothing here.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable
+from functools import partial, wraps
+from typing import Any, ClassVar
+
+from flask import Blueprint, Response, current_app, jsonify, request
+from flask.blueprints import BlueprintSetupState
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.api import openapi
+from portal.api.auth.bearer import enter
+from portal.api.auth.tokens import Caller
+from portal.api.models import TokenKind
+from portal.api.rest import idempotency, parsing
+from portal.api.rest.operations import KEY, PREFIX, TOKEN_PATH, Operation
+from portal.api.rest.schemas import Download, IfMatch, Moved, etag_of, json_text
+from portal.api.v1 import OPERATIONS
+from portal.audit import log
+from portal.core.actor import Act
+from portal.core.digest import digest_bytes, digest_of
+from portal.core.errors import Forbidden, Problem, Refused, Stale
+from portal.core.i18n.messages import say
+from portal.web.access import current_act, public
+from portal.web.responses import as_file
+
+bp = Blueprint("v1", __name__)
+
+
+class ScopeNeeded(Forbidden):
+    """The token is good, but not for this (RFC 6750 §3.1)."""
+
+    code = "insufficient-scope"
+
+
+class NoJson(Refused):
+    """The body is of another media type."""
+
+    status: ClassVar[int] = 415
+    code: ClassVar[str] = "json-needed"
+
+
+class VersionNeeded(Refused):
+    """An edit does not say what it edits (RFC 6585 §3)."""
+
+    status: ClassVar[int] = 428
+    code: ClassVar[str] = "if-match-needed"
+
+
+@public(bp, PREFIX + "/openapi.json")
+def description() -> Response:
+    """The OpenAPI document."""
+    return jsonify(openapi.document())
+
+
+@public(bp, TOKEN_PATH, ("POST",), most_bytes=10_000)
+def access_token() -> Response:
+    """An access token for an OAuth client."""
+    from portal.api.auth import oauth
+
+    return oauth.token_response()
+
+
+def _serve(operation: Operation, parts: dict[str, str]) -> Response:
+    caller = _caller(operation) if operation.scope else None
+    act = caller.act if caller else current_act()
+    if operation.counted:
+        operation.counted(act)
+    key = _key(caller) if caller and operation.writes else None
+    use_case = partial(operation.function, **parsing.path(operation.parts, parts), **_arguments(operation))
+    if caller and operation.writes:
+        return _write(operation, caller, key, use_case)
+    found = db.read(use_case, act)
+    if isinstance(found, Download):
+        data = current_app.extensions["rensho-house"].files.get(found.digest)
+        return Response(
+            data, mimetype="application/octet-stream", headers={"Content-Disposition": as_file(found.name)}
+        )
+    return _json(operation, json_text(found))
+
+
+def _caller(operation: Operation) -> Caller:
+    scheme, _, secret = request.headers.get("Authorization", "").partition(" ")
+    caller = enter(current_act(), secret.strip() if scheme.lower() == "bearer" else "", TokenKind.bearer)
+    if operation.scope not in caller.scopes:
+        raise ScopeNeeded(say("This needs a token with the scope %(scope)s.", scope=operation.scope))
+    return caller
+
+
+def _arguments(operation: Operation) -> dict[str, Any]:
+    """What the operation's function asks for besides the parts of its path."""
+    found: dict[str, Any] = {}
+    if operation.edits:
+        if "If-Match" not in request.headers:
+            raise VersionNeeded(say("Send the ETag of what you read in the header If-Match."))
+        found["if_match"] = IfMatch(request.if_match.contains)
+    if operation.body:
+        if not request.is_json:
+            raise NoJson(say("Send JSON, with the header Content-Type: application/json."))
+        found["body"] = parsing.body(operation.body, request.get_data())
+    if operation.paging:
+        found["paging"] = parsing.query(operation.paging, request.args.to_dict(flat=False))
+    if "house" in operation.takes:
+        found["house"] = current_app.extensions["rensho-house"]
+    return found
+
+
+def _key(caller: Caller) -> idempotency.Key | None:
+    text = request.headers.get("Idempotency-Key")
+    if text is None:
+        return None
+    if not re.fullmatch(KEY, text):
+        raise parsing.Malformed([Problem("Idempotency-Key", parsing.unfit(KEY))])
+    asked = digest_of([request.method, request.path, digest_bytes(request.get_data())])
+    return idempotency.Key(caller.token_id, text, asked)
+
+
+def _write(
+    operation: Operation, caller: Caller, key: idempotency.Key | None, use_case: Callable[[Session, Act], Any]
+) -> Response:
+    """The act, the entry that says by which token, and the kept answer: one transaction."""
+
+    def do(session: Session, act: Act) -> str:
+        shown = use_case(session, act)
+        log.append(session, act, "api:token:used", caller.token_id, {"operation": operation.name})
+        return "" if shown is None else json_text(shown)
+
+    @wraps(operation.function)  # the metrics count use cases by name
+    def once(session: Session, act: Act) -> tuple[str, bool]:
+        return (
+            idempotency.once(session, act, key, partial(do, session, act))
+            if key
+            else (do(session, act), False)
+        )
+
+    try:
+        text, is_repeated = db.run(once, caller.act)
+    except Stale as error:
+        if operation.edits:  # it moved between our look and the room's lock
+            raise Moved from error
+        raise
+    response = _json(operation, text)
+    if is_repeated:
+        response.headers["Idempotent-Replayed"] = "true"
+    return response
+
+
+def _json(operation: Operation, text: str) -> Response:
+    response = Response(text, operation.status, mimetype="application/json")
+    if text:
+        response.set_etag(tag := etag_of(text))
+        if operation.method == "GET" and request.if_none_match.contains_weak(tag):
+            response.status_code = 304
+    if operation.creates:
+        response.headers["Location"] = PREFIX + operation.creates.format(id=json.loads(text)["id"])
+    return response
+
+
+@bp.after_request
+def _challenge(response: Response) -> Response:
+    if response.status_code == 401:
+        response.headers.setdefault("WWW-Authenticate", 'Bearer realm="Rensho"')  # RFC 6750 §3
+    return response
+
+
+@bp.record_once
+def _no_form_token(state: BlueprintSetupState) -> None:
+    # No cookie counts here, so there is nothing that a forged request could borrow.
+    state.app.extensions["csrf"].exempt(bp)
+
+
+def _route(operation: Operation) -> None:
+    def view(**parts: str) -> Response:
+        return _serve(operation, parts)
+
+    view.__name__ = operation.name
+    rule = PREFIX + operation.path.replace("{", "<").replace("}", ">")
+    public(bp, rule, (operation.method,), most_bytes=operation.most_bytes)(view)
+
+
+for _operation in OPERATIONS.values():
+    _route(_operation)

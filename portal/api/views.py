@@ -1,0 +1,187 @@
+"""Pages around the API: what it offers, tokens, webhooks, exports, the calendar's address."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+from typing import TypeVar
+
+from flask import Blueprint, Response, current_app, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.api import exports as api_exports
+from portal.api.auth import tokens
+from portal.api.auth.bearer import enter
+from portal.api.forms import DisableForm, ExportForm, RevokeForm, RotateForm, TokenForm, WebhookForm
+from portal.api.models import TokenKind
+from portal.api.rest.operations import PREFIX, TOKEN_PATH
+from portal.api.rest.scopes import Scope
+from portal.api.v1 import GROUPS
+from portal.api.webhooks import delivery
+from portal.api.webhooks import service as webhooks
+from portal.config import Settings
+from portal.core.actor import Permission
+from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded
+from portal.core.i18n.messages import say, say_n
+from portal.dashboard import ical
+from portal.identity.views.login import keep_problems
+from portal.web.access import Form, current_act, public, route, speaking, whole_number
+from portal.web.responses import done
+
+bp = Blueprint("api", __name__)
+T = TypeVar("T")
+
+
+def _settings() -> Settings:
+    settings: Settings = current_app.extensions["rensho-settings"]
+    return settings
+
+
+def _made(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[Problem], int]:
+    """The secret that a sent form makes, what is wrong, the status. No redirect: it is shown only once."""
+    if not form.validate_on_submit():
+        return None, (), 422 if form.errors else 200
+    try:
+        return make(), (), 200
+    except Invalid as error:
+        return None, keep_problems(form, error), 422
+    except (ProofNeeded, Conflict) as error:
+        return None, (Problem("", error.sentence),), 422
+
+
+@public(bp, "/api/docs")
+def docs() -> ResponseReturnValue:
+    """What the API offers."""
+    return render_template("api/docs.html", groups=GROUPS, base=_settings().base_url + PREFIX)
+
+
+# --- tokens ---------------------------------------------------------------------------------------
+
+
+@route(bp, "/api/tokens", Permission.token_manage, methods=("GET", "POST"))
+def tokens_() -> ResponseReturnValue:
+    """The tokens, and a new one."""
+    form = TokenForm().binds("new")
+
+    def make() -> tokens.Made:
+        return db.run(
+            tokens.create, form.prove(), name=form.name.data, valid_for=timedelta(days=form.days.data),
+            scopes=[Scope(one) for one in form.scopes.data or ()], client=form.client.data,
+        )  # fmt: skip
+
+    made, problems, status = _made(form, make)
+    return render_template(
+        "api/tokens.html", form=TokenForm(formdata=None).binds("new") if made else form, made=made,
+        problems=problems, tokens=db.read(tokens.tokens, current_act()),
+        revoke=RevokeForm(formdata=None).binds, token_url=_settings().base_url + TOKEN_PATH,
+    ), status  # fmt: skip
+
+
+@route(bp, "/api/tokens/<token_id>/revoke", Permission.token_manage, methods=("POST",))
+def revoke(token_id: str) -> ResponseReturnValue:
+    """Make a token useless."""
+    db.run(tokens.revoke, RevokeForm().binds(token_id).prove(), token_id=token_id)
+    return done(say("The token is revoked."), ".tokens")
+
+
+# --- webhooks -------------------------------------------------------------------------------------
+
+
+@route(bp, "/api/webhooks", Permission.webhook_manage, methods=("GET", "POST"))
+def webhooks_() -> ResponseReturnValue:
+    """The webhook endpoints, and a new one."""
+    form = WebhookForm().binds("new")
+
+    def make() -> str:
+        kinds = tuple((form.kinds.data or "").split())
+        return db.run(
+            webhooks.register, form.prove(), url=form.url.data, kinds=kinds, secret_key=_settings().secrets
+        )
+
+    made, problems, status = _made(form, make)
+    return render_template(
+        "api/webhooks.html", form=WebhookForm(formdata=None).binds("new") if made else form, made=made,
+        problems=problems, endpoints=db.read(webhooks.endpoints, current_act()),
+        disable=DisableForm(formdata=None).binds,
+    ), status  # fmt: skip
+
+
+@route(bp, "/api/webhooks/<endpoint_id>", Permission.webhook_manage, methods=("GET", "POST"))
+def webhook(endpoint_id: str) -> ResponseReturnValue:
+    """One endpoint: its calls, and another secret for it."""
+    form, act = RotateForm().binds(webhooks.ROTATE, endpoint_id), current_act()
+
+    def make() -> str:
+        return db.run(
+            webhooks.rotate,
+            form.prove(),
+            endpoint_id=endpoint_id,
+            at_once=form.at_once.data,
+            secret_key=_settings().secrets,
+        )
+
+    made, problems, status = _made(form, make)
+    return render_template(
+        "api/webhook.html", form=form, made=made, problems=problems,
+        endpoint=db.read(webhooks.endpoint, act, endpoint_id=endpoint_id),
+        calls=db.read(delivery.attempts, act, endpoint_id=endpoint_id, page=whole_number("page", 1)),
+        lost=len(db.read(delivery.given_up, act, endpoint_id=endpoint_id)),
+    ), status  # fmt: skip
+
+
+@route(bp, "/api/webhooks/<endpoint_id>/replay", Permission.webhook_replay, methods=("POST",))
+def replay(endpoint_id: str) -> ResponseReturnValue:
+    """Call again: for one attempt's entry, or for all that were given up."""
+    count = db.run(
+        delivery.replay, current_act(), endpoint_id=endpoint_id, attempt_id=request.form.get("attempt")
+    )
+    said = say_n("%(n)s call is made again.", "%(n)s calls are made again.", count)
+    return done(said, ".webhook", endpoint_id=endpoint_id)
+
+
+@route(bp, "/api/webhooks/<endpoint_id>/disable", Permission.webhook_manage, methods=("POST",))
+def disable(endpoint_id: str) -> ResponseReturnValue:
+    """Call an endpoint no more."""
+    db.run(webhooks.disable, DisableForm().binds(endpoint_id).prove(), endpoint_id=endpoint_id)
+    return done(say("The endpoint is disabled."), ".webhooks")
+
+
+# --- exports and the calendar ---------------------------------------------------------------------
+
+
+@route(bp, "/exports", Permission.table_export, methods=("GET", "POST"))
+def exports() -> ResponseReturnValue:
+    """Have a table written."""
+    form = ExportForm()
+    if not form.validate_on_submit():
+        return render_template("api/exports.html", form=form), 422 if form.errors else 200
+    errand_id = db.run(api_exports.ask, current_act(), table=form.table.data, kind=form.kind.data)
+    return redirect(url_for("errands.show", errand_id=errand_id), 303)
+
+
+@route(bp, "/calendar", Permission.calendar_subscribe, methods=("GET", "POST"))
+def calendar() -> ResponseReturnValue:
+    """The address at which a calendar program follows this seat's deadlines."""
+    act, address = current_act(), None
+    if request.method == "POST":
+        address = _settings().base_url + url_for(".feed", token=db.run(tokens.subscribe, act).secret)
+    return render_template("api/calendar.html", address=address, feed=db.read(tokens.subscription, act))
+
+
+@route(bp, "/calendar/end", Permission.calendar_subscribe, methods=("POST",))
+def end_feed() -> ResponseReturnValue:
+    """Make that address useless."""
+    db.run(tokens.unsubscribe, current_act())
+    return done(say("The address of your calendar works no more."), ".calendar")
+
+
+@public(bp, "/calendar/<token>.ics")
+def feed(token: str) -> ResponseReturnValue:
+    """The deadlines of the seat whose secret is in the address: calendar programs cannot sign in."""
+    try:
+        act = enter(current_act(), token, TokenKind.calendar).act
+    except tokens.TokenNeeded:
+        raise NotFound from None
+    with speaking(act.language):
+        return Response(db.read(ical.deadlines, act), mimetype="text/calendar")

@@ -1,0 +1,230 @@
+"""The calls of webhooks: queued from the log, made, tried again, listed, replayed.
+
+A room need not know of webhooks: `queue_calls` compares the log with what each endpoint has been told and
+queues one job an entry; `deliverer` makes the handler that calls.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from http.client import HTTPException
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.api.models import WebhookAttempt, WebhookEndpoint
+from portal.api.webhooks import service as webhooks
+from portal.audit import log
+from portal.audit.commitment import time_text
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.digest import canonical
+from portal.core.encryption import Secrets
+from portal.core.errors import Invalid, NotFound
+from portal.jobs import queue
+from portal.lib import http_client
+from portal.lib.http_client import Reach
+from portal.web.components.tables import Slice, cut
+
+JOB: Final = "api.webhook"
+BATCH: Final = 500
+"""Log entries looked at in one go."""
+TIMEOUT: Final = 15.0
+"""Seconds; the specification recommends 15 to 30."""
+RETRIES: Final = (
+    timedelta(seconds=5),
+    *(timedelta(minutes=n) for n in (5, 30)),
+    *(timedelta(hours=n) for n in (2, 5, 10, 14, 20, 24)),
+)
+"""The specification's pauses: three days, so that a weekend is outlasted. The queue's end in minutes."""
+_PAGE: Final = 50
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """One call: of which entry, what came back (``detail`` where nothing did), when the next is made."""
+
+    id: str
+    position: int
+    kind: str
+    at: datetime
+    status: int | None
+    detail: str
+    again_at: datetime | None
+
+    @property
+    def taken(self) -> bool:
+        return _is_taken(self.status)
+
+
+def _is_taken(status: int | None) -> bool:
+    return status is not None and 200 <= status < 300
+
+
+# --- the administrator's part ---------------------------------------------------------------------
+
+
+def attempts(session: Session, act: Act, *, endpoint_id: str, page: int = 1) -> Slice[Attempt]:
+    """A page of an endpoint's calls, the newest first."""
+    require(act, Permission.webhook_replay)
+    query = sa.select(WebhookAttempt).where(WebhookAttempt.endpoint_id == endpoint_id)
+    found = session.scalar(sa.select(sa.func.count()).select_from(query.subquery())) or 0
+    page, pages, first = cut(found, page, _PAGE)
+    rows = session.scalars(query.order_by(WebhookAttempt.id.desc()).offset(first).limit(_PAGE)).all()
+    shown = tuple(
+        Attempt(row.id, row.position, entry.kind, row.at, row.status, row.detail, row.again_at)
+        for row in rows
+        if (entry := log.entry(session, act, position=row.position))
+    )
+    return Slice(shown, page, pages, found)
+
+
+def given_up(session: Session, act: Act, *, endpoint_id: str) -> list[int]:
+    """The positions of the entries that the endpoint has never taken, and that are tried no more."""
+    require(act, Permission.webhook_replay)
+    latest = (
+        sa.select(sa.func.max(WebhookAttempt.id))
+        .where(WebhookAttempt.endpoint_id == endpoint_id)
+        .group_by(WebhookAttempt.position)
+        .having(sa.func.count().filter(WebhookAttempt.status.between(200, 299)) == 0)
+    )
+    query = sa.select(WebhookAttempt.position).where(
+        WebhookAttempt.id.in_(latest), WebhookAttempt.again_at.is_(None)
+    )
+    return sorted(session.scalars(query))
+
+
+def replay(session: Session, act: Act, *, endpoint_id: str, attempt_id: str | None = None) -> int:
+    """Tell again of an attempt's entry (None: of all `given_up`), under the same ids; of how many.
+
+    Raises `NotFound`, and `Conflict` for an endpoint that is disabled.
+    """
+    require(act, Permission.webhook_replay)
+    webhooks.in_use(session, endpoint_id)
+    if attempt_id is None:
+        positions = given_up(session, act, endpoint_id=endpoint_id)
+    elif (row := session.get(WebhookAttempt, attempt_id)) and row.endpoint_id == endpoint_id:
+        positions = [row.position]
+    else:
+        raise NotFound
+    for position in positions:
+        _queue(session, {"endpoint": endpoint_id, "position": position, "replay": new_id()}, act.at)
+    log.append(session, act, "api:webhook:replayed", endpoint_id, {"calls": len(positions)})
+    return len(positions)
+
+
+# --- the worker's part ----------------------------------------------------------------------------
+
+
+def is_behind(session: Session, _act: Act) -> bool:
+    """Whether there are log entries that `queue_calls` has not compared with every endpoint yet."""
+    query = sa.select(WebhookEndpoint.id).where(
+        WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < log.size(session)
+    )
+    return session.scalar(query.limit(1)) is not None
+
+
+def queue_calls(session: Session, act: Act) -> int:
+    """Queue one job for each new log entry and each endpoint that asked for it; how many.
+
+    Safe to repeat: the job's key is endpoint and position, and the place reached is kept with them.
+    """
+    size, queued = log.size(session), 0
+    query = sa.select(WebhookEndpoint).where(
+        WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < size
+    )
+    for row in session.scalars(query.with_for_update()):
+        upto = min(size, row.sent_to + BATCH)
+        for entry in reversed(log.entries(session, act, before=upto, limit=upto - row.sent_to)):
+            if not row.kinds or entry.kind.startswith(tuple(row.kinds)):
+                _queue(session, {"endpoint": row.id, "position": entry.position}, act.at)
+                queued += 1
+        row.sent_to = upto
+    return queued
+
+
+def _queue(session: Session, payload: Mapping[str, Any], at: datetime) -> None:
+    parts = [str(payload[name]) for name in ("endpoint", "position", "replay", "tried") if name in payload]
+    queue.add(session, JOB, ":".join([JOB, *parts]), payload, at)
+
+
+def deliverer(secret_key: Secrets, *, loopback: bool = False) -> Callable[[Act, Mapping[str, Any]], None]:
+    """The handler of the job `JOB`. *loopback* lets it call this machine, for tests only."""
+
+    def deliver(act: Act, payload: Mapping[str, Any]) -> None:
+        if call := db.read(_call, act, payload, secret_key):
+            status, detail = post(*call, loopback=loopback)
+            db.run(_note_attempt, act, payload=payload, status=status, detail=detail)
+
+    return deliver
+
+
+def _call(
+    session: Session, act: Act, payload: Mapping[str, Any], secret_key: Secrets
+) -> tuple[str, dict[str, str], bytes] | None:
+    """Address, headers and body of a call; None where it is wanted no more."""
+    row = session.get(WebhookEndpoint, payload["endpoint"])
+    entry = log.entry(session, act, position=payload["position"])
+    if row is None or row.disabled_at is not None or entry is None:
+        return None
+    body = canonical(
+        {
+            # Full stops, as the specification recommends for event types.
+            "type": entry.kind.replace(":", "."),
+            "timestamp": time_text(entry.at),
+            "data": {"subject": entry.subject, "position": entry.position},
+        }
+    )
+    # The id is the same for every try, so that the receiver can tell a repetition. It must have no full stop.
+    message_id, timestamp = f"msg_{row.id}_{entry.position}", int(act.at.timestamp())
+    signing = webhooks.secrets_of(row, act.at, secret_key)
+    headers = {
+        "content-type": "application/json",
+        "user-agent": "Rensho",
+        "webhook-id": message_id,
+        "webhook-timestamp": str(timestamp),
+        "webhook-signature": " ".join(
+            webhooks.signature(one, message_id, timestamp, body) for one in signing
+        ),
+    }
+    return row.url, headers, body
+
+
+def _note_attempt(
+    session: Session, act: Act, *, payload: Mapping[str, Any], status: int | None, detail: str
+) -> None:
+    tried, again_at = payload.get("tried", 0), None
+    if status == 410:  # Gone: the receiver wants no more, and the specification says to stop
+        row = db.lock(session, WebhookEndpoint, payload["endpoint"])
+        if row.disabled_at is None:
+            webhooks.disable(session, act, endpoint_id=row.id)
+    elif not _is_taken(status) and tried < len(RETRIES):
+        again_at = act.at + RETRIES[tried]
+        _queue(session, {**payload, "tried": tried + 1}, again_at)
+    session.add(
+        WebhookAttempt(
+            id=new_id(), endpoint_id=payload["endpoint"], position=payload["position"], at=act.at,
+            status=status, detail=detail[:300], again_at=again_at,
+        )
+    )  # fmt: skip
+
+
+# --- the call itself ------------------------------------------------------------------------------
+
+
+def post(
+    url: str, headers: Mapping[str, str], body: bytes, *, loopback: bool = False
+) -> tuple[int | None, str]:
+    """POST *body*; the status and an empty text, or None and why there is no answer (`portal.lib.http_client`)."""
+    try:
+        answer = http_client.call(
+            "POST", url, headers=headers, body=body, reach=Reach(loopback=loopback), seconds=TIMEOUT
+        )
+    except Invalid:
+        return None, "the address is not allowed"
+    except (OSError, HTTPException, ValueError) as error:
+        return None, f"{type(error).__name__}: {error}"
+    return answer.status, ""

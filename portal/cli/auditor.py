@@ -1,0 +1,76 @@
+"""``rensho auditor-role``: a way into PostgreSQL for an auditor, who reads the evidence and nothing else."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+import click
+
+from portal.cli.base import group, print_error
+from portal.core.i18n.messages import say
+from portal.db import Base
+
+EVIDENCE: Final = (
+    *("log_entry", "log_node", "log_head", "log_checkpoint", "log_attestation"),
+    *("campaign", "participation", "seat", "exhibit"),
+    *("letter", "revision", "revision_reading", "clause_version", "clause_release"),
+    *("works_submission", "works_submitted_row", "works_claim"),
+    *("round", "roll_entry", "deadline_change", "reminder", "signoff", "reservation"),
+    *("heard_answer", "heard_outcome", "correction", "amendment", "objection"),
+    *("countersigning", "countersignature"),
+    *("letter_issue", "letter_edition", "letter_archival_copy", "letter_number"),
+    *("letter_notice", "delivery", "response", "stage_move", "negotiation_mandate", "negotiation_opinion"),
+)
+"""Tables that are seen whole. A new table is not seen before it is named here."""
+
+IN_PART: Final = {
+    "person": ("id", "name", "created_at", "disabled_at"),
+    "member": ("id", "kind", "slug", "names", "category", "country", "weight", "created_at", "left_at"),
+    "authority": (
+        *("id", "seat_id", "kind", "basis", "document_date", "valid_until", "claimed_by", "claimed_at"),
+        *("state", "verified_by", "verified_at", "verified_name", "closed_by", "closed_at", "reason"),
+    ),
+}
+"""Who the people and companies in the evidence are: by columns, none with an address or a secret."""
+
+
+def role_sql(role: str) -> Iterator[str]:
+    """The statements that make *role*, or give it anew what this version's tables hold. May be repeated.
+
+    The rights are by column, so that one which is added later is not seen before somebody runs this again.
+    """
+    yield (
+        f"DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = '{role}') "
+        f"THEN CREATE ROLE {role} LOGIN NOINHERIT CONNECTION LIMIT 5; END IF; END $$"
+    )
+    yield f"ALTER ROLE {role} SET default_transaction_read_only = on"
+    yield f"ALTER ROLE {role} SET statement_timeout = '5min'"
+    yield f"ALTER ROLE {role} SET idle_in_transaction_session_timeout = '1min'"
+    yield f"REVOKE ALL ON ALL TABLES IN SCHEMA public FROM {role}"
+    yield f"GRANT USAGE ON SCHEMA public TO {role}"
+    whole = {name: tuple(Base.metadata.tables[name].columns.keys()) for name in EVIDENCE}
+    for table, columns in {**whole, **IN_PART}.items():
+        # what an earlier version gave by column, REVOKE ALL has taken too (PostgreSQL, "REVOKE", Notes)
+        yield f"GRANT SELECT ({', '.join(columns)}) ON {table} TO {role}"
+
+
+@group.command("auditor-role")
+@click.argument("role", default="auditor")
+def auditor_role(role: str) -> None:
+    """Print SQL for a read-only PostgreSQL role.
+
+    ROLE can read the log, letters, votes and sign-offs, and nothing else. Run it as the owner of the tables:
+    rensho auditor-role | psql "$DATABASE_URL"
+    """
+    if not re.fullmatch(r"[a-z_][a-z0-9_]{0,62}", role):
+        print_error(
+            say("A role’s name has small Latin letters, digits and _ only, and begins with no digit.")
+        )
+        raise SystemExit(2)
+    click.echo("BEGIN;")
+    for statement in role_sql(role):
+        click.echo(f"{statement};")
+    click.echo("COMMIT;")
+    click.echo(f"-- Then give it a password: \\password {role}")

@@ -1,0 +1,148 @@
+"""``rensho backup`` and ``rensho restore``."""
+
+from __future__ import annotations
+
+import sys
+from datetime import UTC, datetime
+from pathlib import Path
+
+import click
+from flask import current_app
+
+from portal.cli.base import (
+    exit_with_error,
+    group,
+    print_error,
+    print_message,
+    require_database,
+    require_readable,
+)
+from portal.core.actor import system_act
+from portal.core.errors import Refused
+from portal.core.i18n.messages import say
+
+
+@group.command("backup")
+@click.argument("file", type=click.Path(path_type=Path, dir_okay=False))
+@click.option(
+    "--keys",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="the keys too, sealed with the passphrase in FILE",
+)
+def backup(file: Path, keys: Path | None) -> None:
+    """Back up the database, log and files to FILE.
+
+    The portal can keep running. Keys are included only with --keys. The exit status is 1 if a file is missing
+    or damaged; everything else is still written.
+    """
+    from portal.ops.backup.create import write
+
+    require_database()
+    try:
+        done = write(
+            file, system_act(datetime.now(UTC)), house=current_app.extensions["rensho-house"],
+            passphrase=_passphrase(keys),
+        )  # fmt: skip
+    except Refused as error:
+        exit_with_error(error)
+    except OSError as error:
+        _out(file, error)
+        return
+    print_message(
+        say(
+            "%(file)s holds %(entries)s entries of the log, %(rows)s rows and %(files)s files.",
+            file=file,
+            entries=done.entries,
+            rows=done.rows,
+            files=done.files,
+        )
+    )
+    if keys is None:
+        print_message(say("The keys are not in it: keep a copy of the folder keys in a safe place."))
+    _tell_missing(done.missing)
+    sys.exit(1 if done.missing else 0)
+
+
+@group.command("restore")
+@click.argument("file", type=click.Path(path_type=Path))
+@click.option(
+    "--keys",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="the passphrase of the backup's keys is in FILE",
+)
+@click.option(
+    "--checkpoint",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="the newest checkpoint of the log that anybody has: an older backup is refused",
+)
+def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
+    """Restore and verify the backup FILE.
+
+    The installation must be empty.
+    """
+    from portal.ops.backup.restore import Unsound
+    from portal.ops.backup.restore import restore as put_back
+
+    require_readable(file, checkpoint)
+    newest = checkpoint.read_text(encoding="utf-8") if checkpoint else None
+    try:
+        done = put_back(
+            file, system_act(datetime.now(UTC)), house=current_app.extensions["rensho-house"],
+            passphrase=_passphrase(keys), newest=newest,
+        )  # fmt: skip
+    except Unsound as error:
+        print_error(error.sentence)
+        for problem in error.problems:
+            print_error(problem)
+        sys.exit(1)
+    except Refused as error:
+        exit_with_error(error)
+    except OSError as error:
+        _out(file, error)
+        return
+    print_message(
+        say(
+            "Everything is as it was on %(at)s: %(letters)s letters and %(files)s files. The log has "
+            "%(entries)s entries, as it had then.",
+            at=f"{done.made_at:%Y-%m-%d %H:%M} UTC",
+            letters=done.letters,
+            files=done.files,
+            entries=done.entries,
+        )
+    )
+    if newest is None:
+        print_message(
+            say(
+                "If the old portal has signed its log since then, this one must not go on with it: compare "
+                "it with the newest checkpoint that anybody has (--checkpoint) before you start it."
+            )
+        )
+    if not done.may_sweep:
+        print_message(
+            say(
+                "There were files already, maybe of another portal that is running, so this one clears none "
+                "away. Once it is the only one, remove the file “owner” from the folders files and passing."
+            )
+        )
+    print_message(
+        say("You can start the portal now. Mail that had not gone out yet when the backup was made is sent.")
+    )
+    _tell_missing(done.missing)
+
+
+def _passphrase(path: Path | None) -> str | None:
+    require_readable(path)
+    return None if path is None else path.read_text(encoding="utf-8").rstrip("\r\n")
+
+
+def _tell_missing(digests: tuple[str, ...]) -> None:
+    for digest in digests:
+        print_error(say("Missing or damaged when the backup was made: %(digest)s", digest=digest))
+
+
+def _out(file: Path, error: OSError) -> None:
+    print_error(say("%(file)s: %(reason)s", file=file, reason=error.strerror or error))
+    sys.exit(1)

@@ -1,0 +1,146 @@
+"""``rensho secret`` and ``rensho log-key``: keys are changed while people work, old and new side by side.
+
+And ``rensho attest``, which shows whether the log's witnesses know its key.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+import sqlalchemy as sa
+from cryptography.fernet import InvalidToken
+from flask import current_app
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import attestation, keys, log
+from portal.audit.signed_note import NoteError
+from portal.cli.base import get_settings, group, print_error, print_message, require_database
+from portal.config import SECRET_BEFORE
+from portal.core.actor import Act, system_act
+from portal.core.encryption import Secrets, box
+from portal.core.i18n.messages import say, say_n
+from portal.db import Base
+
+KEPT: Final = {"totp": "totp", "oidc_provider": "oidc", "webhook_endpoint": "webhooks", "message": "outbox"}
+"""Tables whose column ``secret`` is encrypted, and for which purpose (`portal.core.encryption`)."""
+
+
+def renew(session: Session, act: Act, *, secrets: Secrets) -> tuple[int, int]:
+    """Encrypt all that is kept under the secret of today; how many values are, and how many nobody can read.
+
+    May be repeated.
+    """
+    renewed, lost = 0, 0
+    for name, purpose in KEPT.items():
+        table = Base.metadata.tables[name]
+        (key,) = table.primary_key.columns
+        locked = sa.select(key, table.c.secret).where(table.c.secret.is_not(None)).with_for_update()
+        for identifier, secret in session.execute(locked).all():
+            try:
+                anew = box(secrets, purpose).rotate(secret)
+            except InvalidToken:
+                lost += 1
+                continue
+            session.execute(sa.update(table).where(key == identifier).values(secret=anew))
+            renewed += 1
+    log.append(session, act, "audit:secret:renewed", "installation", {"values": renewed})
+    return renewed, lost
+
+
+@group.group("secret")
+def secret_() -> None:
+    """Rotate the secret for cookies and encrypted values."""
+
+
+@secret_.command("change")
+def change_secret() -> None:
+    """Make a new secret in the folder of the keys, while the portal is stopped; the old one is good too.
+
+    It is until its file is removed.
+    """
+    folder = get_settings().keys_dir
+    now, before = folder / "secret", folder / SECRET_BEFORE
+    if "RENSHO_SECRET_KEY" in os.environ:
+        print_error(
+            say(
+                "The secret is in the settings. Put the old one into RENSHO_SECRET_KEY_ALSO, a new one into "
+                "RENSHO_SECRET_KEY, and start all processes anew."
+            )
+        )
+        sys.exit(2)
+    if before.exists():
+        print_error(say("The secret before this one is still good too. Remove %(file)s first.", file=before))
+        sys.exit(1)
+    keys.write_whole(before, now.read_bytes(), 0o600, replace=True)
+    keys.write_whole(now, os.urandom(32).hex().encode(), 0o600, replace=True)
+    print_message(say("There is a new secret. Start the portal, then run: rensho secret renew"))
+
+
+@secret_.command("renew")
+def renew_secret() -> None:
+    """Encrypt second factors, client secrets and the like anew, so that the old secret may go."""
+    require_database()
+    done, lost = db.run(renew, system_act(datetime.now(UTC)), secrets=get_settings().secrets)
+    print_message(
+        say_n(
+            "%(n)s value is under the secret of today.", "%(n)s values are under the secret of today.", done
+        )
+    )
+    if lost:
+        print_error(
+            say_n(
+                "%(n)s value is under a secret that is not known here, and was left alone.",
+                "%(n)s values are under a secret that is not known here, and were left alone.",
+                lost,
+            )
+        )
+        sys.exit(1)
+    print_message(
+        say("Twelve hours after the last process was started anew, nothing needs the old secret any more.")
+    )
+
+
+@group.group("log-key")
+def log_key() -> None:
+    """Rotate the key that signs the log."""
+
+
+@log_key.command("change")
+def change_log_key() -> None:
+    """Make a new key for the log; the old one signs beside it until its file is removed."""
+    require_database()
+    path: Path = get_settings().keys_dir / "log.seed"
+    try:
+        made = keys.change_key(path, current_app.extensions["rensho-log-key"].origin)
+    except NoteError as error:
+        print_error(error.sentence)
+        sys.exit(1)
+    told = {"vkey": made.vkey, "before": made.earlier[-1].vkey}
+    db.run(log.append, system_act(datetime.now(UTC)), log.KEY_CHANGED, made.verifier.key_id.hex(), told)
+    print_message(say("The log’s key is now %(key)s. Start all processes anew.", key=made.vkey))
+    print_message(say("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
+
+
+@group.command("attest")
+def attest() -> None:
+    """Have the latest log checkpoint attested now.
+
+    Contacts the configured witnesses and timestamp authorities.
+    """
+    require_database()
+    house, act = current_app.extensions["rensho-house"], system_act(datetime.now(UTC))
+    if not house.attesters:
+        print_error(say("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
+        sys.exit(2)
+    db.run(log.sign_checkpoint, act, key=house.log_key)
+    failed = [(name, why) for name, why in attestation.attest(act, house.attesters, at_once=True) if why]
+    for one in db.read(attestation.latest, act):
+        print_message(say("Entries attested by %(name)s: %(size)s", name=one.name, size=one.size))
+    for name, why in failed:
+        print_error(say("%(name)s has not attested the log. %(reason)s", name=name, reason=why))
+    sys.exit(1 if failed else 0)

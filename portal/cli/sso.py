@@ -1,0 +1,122 @@
+"""``rensho oidc …``: companies' identity providers from the command line, as on their pages."""
+
+from __future__ import annotations
+
+import sys
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING, Any
+
+import click
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.cli.base import exit_with_error, get_settings, group, print_error, print_message, require_database
+from portal.core.actor import Act, system_act
+from portal.core.errors import Refused
+from portal.core.i18n.messages import say
+
+if TYPE_CHECKING:
+    from portal.identity import service as identity
+
+
+@group.group("oidc")
+def oidc() -> None:
+    """Manage single sign-on providers."""
+
+
+def _act() -> Act:
+    return system_act(datetime.now(UTC))
+
+
+def _setup() -> identity.Setup:
+    from portal.identity import service as identity
+
+    return identity.setup_of(get_settings())
+
+
+@oidc.command("list")
+def list_() -> None:
+    """Every provider: id, state, code of the member, issuer, mail domains."""
+    from portal.identity import service as identity
+    from portal.members import service as members
+
+    require_database()
+
+    def found(session: Session, act: Act) -> list[tuple[identity.ProviderView, str]]:
+        views = identity.all_providers(session, act)
+        slugs = {one.id: one.slug or one.id for one in members.list_members(session, act)}
+        return [(one, slugs.get(one.member_id or "", "-")) for one in views]
+
+    for one, slug in db.read(found, _act()):
+        state = "disabled" if one.disabled_at else "enabled"
+        click.echo(f"{one.id}  {state}  {slug}  {one.issuer}  {' '.join(one.domains)}")
+
+
+@oidc.command("add")
+@click.option("--member", "slug", metavar="CODE", help="the member's code; without it, the association")
+@click.option("--name", required=True, help="how its people know it")
+@click.option("--issuer", required=True, help="letter by letter, like https://login.company.example")
+@click.option("--client-id", required=True)
+@click.option("--domain", "domains", multiple=True, required=True, help="a mail domain; may be repeated")
+@click.option("--hours", type=click.IntRange(1, 720), default=12, show_default=True, help="see max_age")
+@click.option("--no-auth-time", is_flag=True, help="the provider cannot say when somebody signed in")
+@click.option("--secret", prompt="Client secret", hide_input=True, help="asked for if it is not given")
+def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> None:
+    """Let a member's people sign in with their company's accounts."""
+    from portal.identity import service as identity
+    from portal.members import service as members
+
+    require_database()
+    max_age = None if no_auth_time else timedelta(hours=hours)
+
+    def enter(session: Session, act: Act) -> identity.ProviderView:
+        ids = members.find_by_slug(session, {slug}) if slug else {}
+        if slug and slug not in ids:
+            raise Refused(say("No member has the code “%(code)s”.", code=slug))
+        return identity.add_provider(
+            session, act, member_id=ids[slug] if slug else None, max_age=max_age, setup=_setup(), **given
+        )
+
+    try:
+        added = db.run(enter, _act())
+    except Refused as error:
+        exit_with_error(error)
+    click.echo(added.id)
+    print_message(
+        say("The redirect address to register there: %(address)s", address=_setup().redirect_uri(added.id))
+    )
+
+
+@oidc.command("test")
+@click.argument("provider_id")
+def test(provider_id: str) -> None:
+    """Ask a provider what it says of itself; the status is 1 if nobody could sign in with it."""
+    from portal.identity import service as identity
+
+    require_database()
+    try:
+        asked = identity.ask_provider(_act(), provider_id=provider_id, setup=_setup())
+    except Refused as error:
+        exit_with_error(error)
+    for problem in asked.problems:
+        print_error(problem)
+    if asked.problems:
+        sys.exit(1)
+    print_message(say("Everything fits."))
+
+
+@oidc.command("disable")
+@click.argument("provider_id")
+def disable(provider_id: str) -> None:
+    """Let nobody in through a provider any more; sessions begun with it end, its people are told."""
+    from portal.identity import service as identity
+
+    require_database()
+    try:
+        db.run(identity.disable_provider, _act(), provider_id=provider_id)
+    except Refused as error:
+        exit_with_error(error)
+    else:
+        print_message(
+            say("The provider is out of use; who had signed in with it is signed out and told by mail.")
+        )

@@ -1,0 +1,1 @@
+"""Messages, dates, salutations, labels."""

@@ -1,0 +1,66 @@
+"""Well-known categories of members in the reader's language; any other is shown as it was typed. Pure.
+
+The registry keeps what the association typed, and votes count by exactly that; only what people read
+goes through here.
+"""
+
+from __future__ import annotations
+
+import unicodedata
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from portal.core.i18n.messages import Sentence, say
+
+_KNOWN: Final[tuple[tuple[Sentence, tuple[str, ...]], ...]] = (
+    (say("animation"), ("anime", "アニメ", "アニメーション")),
+    (say("publishing"), ("publisher", "publishers", "books", "出版", "出版社", "書籍")),
+    (say("manga"), ("comic", "comics", "漫画", "マンガ", "まんが", "コミック")),
+    (say("film"), ("films", "movie", "movies", "cinema", "motion pictures", "映画")),
+    (say("games"), ("game", "video games", "ゲーム", "ビデオゲーム")),
+    (say("music"), ("音楽",)),
+    (say("recording"), ("records", "recordings", "レコード", "録音")),
+    (say("broadcast"), ("broadcasting", "television", "tv", "放送", "テレビ")),
+    (say("toys"), ("toy", "玩具", "おもちゃ")),
+    (say("illustration"), ("illustrations", "illustrator", "イラスト", "イラストレーション")),
+    (say("photography"), ("photo", "photos", "photograph", "photographs", "写真")),
+    (say("characters"), ("character", "キャラクター")),
+    (say("merchandising"), ("merchandise", "licensing", "グッズ", "商品化")),
+    (say("theatre"), ("theater", "stage", "演劇", "舞台")),
+    (say("newspapers"), ("newspaper", "press", "news", "新聞", "報道")),
+    (say("distribution"), ("streaming", "配信", "配給")),
+    (say("visual arts"), ("art", "arts", "fine art", "美術")),
+    (say("software"), ("ソフトウェア",)),
+    (say("association"), ("associations", "団体", "協会")),
+    (say("other"), ("others", "その他")),
+)
+
+_NO_FIELD: Final = frozenset({"association", "other"})
+
+
+def _key(text: str) -> str:
+    return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
+
+
+_BY_KEY: Final[Mapping[str, Sentence]] = {
+    _key(word): sentence for sentence, others in _KNOWN for word in (sentence.msgid, *others)
+}
+
+
+@dataclass(frozen=True)
+class Typed(Sentence):
+    """A word of the association's own, the same in every language."""
+
+    def render(self, language: str) -> str:  # noqa: ARG002 - the same in every language
+        return self.msgid
+
+
+def category_words(category: str) -> Sentence:
+    """A category as people read it: ``publishing`` and ``出版`` alike, in the reader's language."""
+    return _BY_KEY.get(_key(category)) or Typed(category)
+
+
+def is_field(category: str) -> bool:
+    """Whether a category says in which field a member works, and not only what it is."""
+    return category_words(category).msgid not in _NO_FIELD

@@ -1,0 +1,132 @@
+"""What this room gives to pages and other rooms: frozen values, made from its rows."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+
+from portal.core.actor import Act
+from portal.correspondence.demand_status import Assessment, Standing
+from portal.correspondence.models import (
+    Channel,
+    Delivery,
+    DeliveryState,
+    Inquiry,
+    InquiryState,
+    Response,
+    Sight,
+)
+from portal.letters.service import IssueView
+
+
+@dataclass(frozen=True)
+class Attachment:
+    """A file in the file store: the name it was given with, and the digest of its bytes."""
+
+    name: str
+    digest: str
+
+
+@dataclass(frozen=True)
+class DeliveryView:
+    """One delivery. Times are UTC; ``note`` and ``dispatched_by`` (a person's id) are None to members.
+
+    ``slip`` shows that it left, ``proof`` that it arrived.
+    """
+
+    id: str
+    issue_id: str
+    channel: Channel
+    state: DeliveryState
+    to_text: str
+    tracking: str | None
+    note: str | None
+    proof: Attachment | None
+    prepared_at: datetime
+    dispatched_at: datetime | None
+    confirmed_at: datetime | None
+    failed_at: datetime | None
+    slip: Attachment | None
+    dispatched_by: str | None
+
+
+@dataclass(frozen=True)
+class ResponseView:
+    """One response; ``assessed`` by demand number."""
+
+    id: str
+    issue_id: str
+    received_at: datetime
+    from_text: str
+    summary: str
+    file: Attachment | None
+    assessed: Mapping[int, Assessment]
+
+
+@dataclass(frozen=True)
+class InquiryView:
+    """One member's inquiry."""
+
+    id: str
+    campaign_id: str
+    member_id: str
+    state: InquiryState
+    text: str
+    url: str | None
+    answer: str | None
+    raised_at: datetime
+    forwarded_at: datetime | None
+    answered_at: datetime | None
+
+
+@dataclass(frozen=True)
+class IssueCorrespondence:
+    """What has happened since one letter was issued."""
+
+    issue: IssueView
+    deliveries: tuple[DeliveryView, ...]
+    responses: tuple[ResponseView, ...]
+    demands: tuple[Standing, ...]
+
+
+@dataclass(frozen=True)
+class CorrespondenceView:
+    """The correspondence of one campaign, as far as the act may see it."""
+
+    campaign_id: str
+    issues: tuple[IssueCorrespondence, ...]
+    inquiries: tuple[InquiryView, ...]
+    sight: Sight
+    """What the campaign lets members see."""
+
+
+def _attachment(name: str | None, digest: str | None, sight: Sight) -> Attachment | None:
+    return Attachment(name or digest, digest) if digest and sight is Sight.files else None
+
+
+def delivery_view(act: Act, row: Delivery, sight: Sight = Sight.files) -> DeliveryView:
+    """A row as the act may see it."""
+    return DeliveryView(
+        row.id, row.issue_id, row.channel, row.state, row.to_text, row.tracking,
+        row.note if act.is_staff else None, _attachment(row.proof_name, row.proof_digest, sight),
+        row.prepared_at, row.dispatched_at, row.confirmed_at, row.failed_at,
+        _attachment(row.slip_name, row.slip_digest, sight), row.dispatched_by if act.is_staff else None,
+    )  # fmt: skip
+
+
+def response_view(row: Response, sight: Sight = Sight.files) -> ResponseView:
+    """A row, frozen."""
+    assessed = {int(number): Assessment(value) for number, value in row.assessed.items()}
+    return ResponseView(
+        row.id, row.issue_id, row.received_at, row.from_text, row.summary,
+        _attachment(row.file_name, row.file_digest, sight), assessed,
+    )  # fmt: skip
+
+
+def inquiry_view(row: Inquiry) -> InquiryView:
+    """A row, frozen."""
+    return InquiryView(
+        row.id, row.campaign_id, row.member_id, row.state, row.text, row.url, row.answer,
+        row.raised_at, row.forwarded_at, row.answered_at,
+    )  # fmt: skip

@@ -1,0 +1,1 @@
+"""Follow-ups, press, mandates, litigation file."""

@@ -1,0 +1,109 @@
+"""Publication: the pages and files of a letter for anyone, and staff's look at them beforehand."""
+
+from __future__ import annotations
+
+from flask import redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.i18n.messages import say
+from portal.correspondence import forms
+from portal.correspondence.escalation import documents, press
+from portal.correspondence.views.base import Undone, as_download, attempt, bp, instant
+from portal.letters import embargo
+from portal.letters import service as letters
+from portal.letters.verification.service import count_check
+from portal.letters.views.base import house
+from portal.web.access import current_act, language, public, route
+from portal.web.responses import done
+
+LOCALES = {"en": "en_GB", "ja": "ja_JP"}
+"""Open Graph wants a language with its country."""
+ISSUE_WORDS = {"published": say("Published"), "superseded": say("Superseded"), "withdrawn": say("Withdrawn")}
+
+
+@public(bp, "/letters")
+def published() -> ResponseReturnValue:
+    """The letters that were published, the newest first."""
+    found = db.read(lambda session, _act: letters.public_letters(session), current_act())
+    return render_template("correspondence/published.html", letters=found, states=ISSUE_WORDS)
+
+
+@public(bp, "/letters/<reference>")
+def letter(reference: str) -> ResponseReturnValue:
+    """A published letter: its text, its public signatories, what came after, how to check it."""
+    page = _published(reference)
+    shown, languages = request.args.get("in") or language(), page.projection["languages"]
+    shown = shown if shown in languages else languages[0]
+    return render_template(
+        "correspondence/letter.html", letter=page.projection, issue=page.issue, withdrawn=page.withdrawn,
+        sequel=page.sequel, shown=shown, edition=page.edition, locale=LOCALES.get(shown),
+        preview=press.preview(page, shown), site=house().settings.base_url,
+    )  # fmt: skip
+
+
+@public(bp, "/letters/<reference>/letter.public.pdf")
+def letter_pdf(reference: str) -> ResponseReturnValue:
+    """The sealed PDF of a published letter's public edition."""
+    data = house().files.get(_published(reference).edition.file_digest)
+    return as_download(data, f"{reference}.public.pdf", "application/pdf")
+
+
+@public(bp, "/letters/<reference>/press")
+def press_statement(reference: str) -> ResponseReturnValue:
+    """The press statement, as the letter stands now; of one that no longer stands, its page says that."""
+    page = _published(reference)
+    if not page.sequel.stands:
+        return redirect(url_for(".letter", reference=reference), 303)
+    document = documents.press_statement(press.case_of(page))
+    return render_template("correspondence/press.html", reference=reference, document=document)
+
+
+@public(bp, "/letters/<reference>/press-kit.zip")
+def press_kit(reference: str) -> ResponseReturnValue:
+    """Statement, names and sealed letter in one file."""
+    page = _published(reference)
+    count_check(current_act(), "press-kit")
+    return _kit(page)
+
+
+@route(bp, "/issues/<issue_id>/press-kit.zip", Permission.letter_publish)
+def early_kit(issue_id: str) -> ResponseReturnValue:
+    """The press kit, for staff to hand out under embargo."""
+    return _kit(db.read(letters.as_if_published, current_act(), issue_id=issue_id))
+
+
+@route(bp, "/issues/<issue_id>/publication", Permission.letter_publish, methods=("GET", "POST"))
+def publication(issue_id: str) -> ResponseReturnValue:
+    """Set the embargo, and read what the press will be told."""
+    act, form = current_act(), forms.EmbargoForm()
+    page = db.read(letters.as_if_published, act, issue_id=issue_id)
+    made = attempt(
+        form, lambda: db.run(embargo.impose, act, issue_id=issue_id, until=instant(form.until.data))
+    )
+    if isinstance(made, Undone):
+        return render_template(
+            "correspondence/publication.html", issue=page.issue, until=page.embargo, form=form,
+            document=documents.press_statement(press.case_of(page)), stands=page.sequel.stands,
+            problems=made.problems,
+        ), made.status  # fmt: skip
+    return done(say("The embargo is set."), ".publication", issue_id=issue_id)
+
+
+@route(bp, "/issues/<issue_id>/publication/cancel", Permission.letter_publish, methods=("POST",))
+def cancel_embargo(issue_id: str) -> ResponseReturnValue:
+    """Take the time away; nothing is published by that."""
+    db.run(embargo.cancel, current_act(), issue_id=issue_id)
+    return done(
+        say("The embargo is cancelled; the letter stays unpublished."), ".publication", issue_id=issue_id
+    )
+
+
+def _published(reference: str) -> letters.PublicLetterPage:
+    return db.read(lambda session, _act: letters.public_letter(session, reference), current_act())
+
+
+def _kit(page: letters.PublicLetterPage) -> ResponseReturnValue:
+    data = db.read(press.kit, current_act(), page=page, house=house())
+    return as_download(data, f"{page.issue.reference}.press-kit.zip", "application/zip")

@@ -1,0 +1,100 @@
+"""The board's table: its columns and filters, and the lines as an address asks for them. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from portal.core import normalization
+from portal.core.i18n.categories import category_words
+from portal.core.i18n.messages import Sentence, say
+from portal.dashboard.last_contact import PROGRESS_WORDS, Contact
+from portal.dashboard.progress import Board, MemberLine, Progress
+from portal.web.components.tables import Choice, Column, Slice, Spec, Wanted, arranged, paged
+
+_FAR: Final = {progress: number for number, progress in enumerate(Progress)}
+ANSWERS: Final[Mapping[str, Sentence]] = {
+    "missing": say("has not answered"),
+    "answered": say("has answered"),
+    "lost": say("mail came back"),
+}
+"""What the filter of the vote offers."""
+
+
+def spec(board: Board, language: str) -> Spec:
+    """What the board's table can do; states are offered with how many members are in them."""
+    states = tuple(
+        (one.value, f"{word.render(language)} ({board.sums.progress[one]})")
+        for one, (word, _tone) in PROGRESS_WORDS.items()
+    )
+    categories = tuple((one, category_words(one)) for one in board.sums.categories)
+    return Spec(
+        columns=(
+            Column("name", say("Member")),
+            Column("state", say("How far")),
+            Column("last", say("Last contact"), falls=True),
+            Column("works", say("Works"), numeric=True, falls=True),
+            Column("category", say("Category")),
+        ),
+        sort="name",
+        choices=(
+            Choice("state", say("How far"), states),
+            Choice("category", say("Category"), categories),
+            Choice("vote", say("Vote"), tuple(ANSWERS.items())),
+        ),
+        text=say("Search names and readings"),
+    )
+
+
+def needs_contacts(wanted: Wanted) -> bool:
+    """Whether `shown` has to know everybody's last contact."""
+    return wanted.sort == "last" or wanted.of("vote") == "lost"
+
+
+def shown(table: Spec, wanted: Wanted, board: Board, contacts: Mapping[str, Contact]) -> Slice[MemberLine]:
+    """The page of lines that is asked for."""
+    if wanted.sort == "name" and not (wanted.filtered or wanted.descending):
+        return paged(table, wanted, board.lines)
+    words = normalization.asked(wanted.text) or ((),)
+    lines = [
+        line
+        for line in board.lines
+        if wanted.of("state") in {"", line.progress.value}
+        and wanted.of("category") in {"", line.category}
+        and _answers(wanted.of("vote"), line, contacts)
+        and (
+            not wanted.text
+            or normalization.contains(normalization.kept((*line.names.values(), line.reading)), words)
+        )
+    ]
+    place = {line.member_id: number for number, line in enumerate(lines)}
+    keys: dict[str, Callable[[MemberLine], Any]] = {
+        "name": lambda line: place[line.member_id],
+        "category": lambda line: normalization.fold_latin(line.category) or line.category,
+        "state": lambda line: _FAR[line.progress],
+        "works": lambda line: line.works if line.submitted else None,
+        "last": lambda line: contacts[line.member_id].at,
+    }
+    return arranged(table, wanted, lines, keys)
+
+
+def _answers(wanted: str, line: MemberLine, contacts: Mapping[str, Contact]) -> bool:
+    if wanted == "lost":
+        return bool(contacts[line.member_id].lost)
+    return not wanted or (line.on_roll and (line.answered_at is None) == (wanted == "missing"))
+
+
+def rungs(line: MemberLine) -> tuple[tuple[Sentence, str], ...]:
+    """The five steps of a member, each with how it stands: ``done``, ``part``, ``no`` or ``open``."""
+    part = dict.fromkeys((Progress.waiting, Progress.reserved, Progress.abstained), "part")
+    answer = {Progress.approved: "done", **part}
+    answered = "open" if line.answered_at is None else answer.get(line.progress, "no")
+    takes_part = {None: "open", True: "done", False: "no"}[line.takes_part]
+    read = line.read_at is not None or line.answered_at is not None  # the page of the decision shows the text
+    return (
+        (say("asked"), "done"),
+        (say("takes part"), takes_part),
+        (say("works given"), "done" if line.submitted else "open"),
+        (say("has read"), "done" if read else "open"),
+        (say("has decided"), answered),
+    )

@@ -1,0 +1,79 @@
+"""When the association and each member last had to do with each other in a campaign, and what that was."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Act, Permission, require
+from portal.core.i18n.messages import Sentence, say
+from portal.dashboard.progress import Board, MemberLine, Progress
+from portal.members import service as members
+from portal.notifications import outbox
+from portal.notifications.views import KIND_WORDS
+from portal.signoffs import service as signoffs
+
+PROGRESS_WORDS: Final[Mapping[Progress, tuple[Sentence, str]]] = {
+    Progress.invited: (say("asked"), "plain"),
+    Progress.declined_part: (say("does not take part"), "plain"),
+    Progress.left: (say("has left"), "plain"),
+    Progress.joined: (say("takes part"), "wait"),
+    Progress.works: (say("works given"), "info"),
+    Progress.read: (say("has read"), "info"),
+    Progress.approved: (say("approves"), "good"),
+    Progress.waiting: (say("approves, not counted yet"), "wait"),
+    Progress.reserved: (say("approves with a reservation"), "wait"),
+    Progress.abstained: (say("abstains"), "plain"),
+    Progress.declined: (say("declines"), "bad"),
+}
+LOST: Final = frozenset({"bounced", "failed"})
+"""States of a message that did not arrive."""
+
+
+@dataclass(frozen=True)
+class Contact:
+    """The latest mail to a member's people, or its latest act; ``at`` is None where there was neither.
+
+    ``lost`` are addresses whose latest mail did not arrive; ``reminders`` are those of the present vote.
+    """
+
+    at: datetime | None
+    what: Sentence
+    code: str
+    """What it was, for machines: a mail's template, else how far the member came."""
+    lost: tuple[str, ...] = ()
+    reminders: tuple[signoffs.ReminderView, ...] = ()
+
+
+def contacts(
+    session: Session, act: Act, board: Board, lines: Sequence[MemberLine] | None = None
+) -> Mapping[str, Contact]:
+    """By member id, for *lines* or else everybody on the board; as many statements for many as for few."""
+    require(act, Permission.board_read)
+    lines = board.lines if lines is None else lines
+    sent = outbox.latest_of_campaign(session, board.campaign.id, since=board.campaign.created_at)
+    seats = members.live_seats_of(session, [line.member_id for line in lines])
+    reminded = signoffs.reminders(session, board.round.id) if board.round else {}
+    return {
+        line.member_id: _contact(
+            line, {one.email: sent[one.id] for one in seats.get(line.member_id, ()) if one.id in sent},
+            reminded.get(line.member_id, ()),
+        )
+        for line in lines
+    }  # fmt: skip
+
+
+def _contact(
+    line: MemberLine, mails: Mapping[str, outbox.Latest], reminders: tuple[signoffs.ReminderView, ...]
+) -> Contact:
+    lost = tuple(sorted(email for email, one in mails.items() if one.state in LOST))
+    newest = max(mails.values(), key=lambda one: one.at, default=None)
+    # A receipt follows an act at the same time; what the member did says more.
+    if newest is not None and (line.last is None or newest.at > line.last):
+        what = KIND_WORDS.get(newest.template, say("Message"))
+        return Contact(newest.at, what, newest.template, lost, reminders)
+    return Contact(line.last, PROGRESS_WORDS[line.did][0], line.did.value, lost, reminders)

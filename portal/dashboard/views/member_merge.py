@@ -1,0 +1,63 @@
+"""The page on which two entries of one member are merged."""
+
+from __future__ import annotations
+
+from flask import render_template, request
+from flask.typing import ResponseReturnValue
+from wtforms import HiddenField
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.errors import Conflict, Invalid, Problem, ProofNeeded, TooMany
+from portal.core.i18n.messages import say
+from portal.dashboard import member_merge
+from portal.dashboard.views.base import bp
+from portal.identity.views.login import keep_problems
+from portal.members import service as members
+from portal.members.views.affiliates import looked_for
+from portal.web.access import ProofForm, current_act, route
+from portal.web.responses import done
+
+
+class MergeForm(ProofForm):
+    """Which entry goes, and the digest of what was shown about it."""
+
+    permission = Permission.member_merge
+    twin = HiddenField()
+    shown = HiddenField()
+
+
+@route(bp, "/members/<member_id>/merge", Permission.member_merge, methods=["GET", "POST"])
+def merge(member_id: str) -> ResponseReturnValue:
+    """Choose the other entry, look at what merging would do, confirm."""
+    act = current_act()
+    view = db.read(members.get_member, act, member_id=member_id)
+    twin_id = request.form.get("twin", "") or request.args.get("twin", "")
+    if not twin_id:
+        text, found = looked_for(frozenset({member_id}))
+        alike = db.read(members.same_name, act, names=list(view.names.values()), besides=member_id)
+        return render_template("desk/merge.html", member=view, plan=None, alike=alike, text=text, found=found)
+    plan = db.read(member_merge.plan, act, kept_id=member_id, twin_id=twin_id)
+    form = MergeForm()
+    form.binds(member_id, twin_id, form.shown.data or plan.digest)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            db.run(
+                member_merge.merge,
+                form.prove(),
+                kept_id=member_id,
+                twin_id=twin_id,
+                shown=form.shown.data or "",
+            )
+        except Invalid as error:
+            problems = keep_problems(form, error)
+        except (Conflict, ProofNeeded, TooMany) as error:
+            problems = (Problem("", error.sentence),)
+        else:
+            return done(say("The two entries are one now."), "members.show", member_id=member_id)
+    plan = db.read(member_merge.plan, current_act(), kept_id=member_id, twin_id=twin_id)
+    form.twin.data, form.shown.data = twin_id, plan.digest
+    form.binds(member_id, twin_id, plan.digest)
+    page = render_template("desk/merge.html", member=view, plan=plan, form=form, problems=problems)
+    return page, 422 if request.method == "POST" else 200

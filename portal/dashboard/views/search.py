@@ -1,0 +1,76 @@
+"""Pages of the search over all rooms."""
+
+from __future__ import annotations
+
+from flask import make_response, render_template, request
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.campaigns.service import STAGE_WORDS
+from portal.core.actor import Permission
+from portal.core.i18n.messages import Sentence, say
+from portal.core.normalization import Words
+from portal.dashboard import search as dashboard_search
+from portal.dashboard.views.base import bp
+from portal.members import service as members
+from portal.web.access import current_act, route, whole_number
+from portal.web.components import tables
+from portal.works import service as works
+
+FEW_SUGGESTIONS = 8
+KIND_WORDS: dict[dashboard_search.Kind, Sentence] = {
+    dashboard_search.Kind.campaigns: say("Campaigns"),
+    dashboard_search.Kind.letters: say("Letters"),
+    dashboard_search.Kind.members: say("Members"),
+    dashboard_search.Kind.people: say("People"),
+    dashboard_search.Kind.works: say("Works"),
+    dashboard_search.Kind.exhibits: say("Exhibits"),
+}
+ISSUE_WORDS: dict[str, tuple[Sentence, str]] = {
+    "reserved": (say("being sealed"), "wait"),
+    "sealed": (say("issued"), "good"),
+    "published": (say("published"), "good"),
+    "superseded": (say("superseded"), "plain"),
+    "withdrawn": (say("withdrawn"), "bad"),
+}
+
+
+@route(bp, "/search", Permission.search_use)
+def search() -> ResponseReturnValue:
+    """What the acting person may see of whatever has the text in it; all kinds, or a page of one."""
+    act, text = current_act(), request.args.get("q", "").strip()
+    kind = next((one for one in dashboard_search.Kind if one == request.args.get("kind")), None)
+    why = dashboard_search.trouble(text) if text else None
+    page = whole_number("page", 1, most=1_000)
+    results = None
+    if text and why is None:
+        results = db.read(dashboard_search.search, act, text=text, kind=kind, page=page)
+    found = next((one.found for one in results.groups), 0) if results else 0
+    _page, pages, _first = tables.cut(found, page, dashboard_search.PAGE)
+    return render_template(
+        "desk/search.html", text=text[: dashboard_search.LONGEST], why=why, results=results, kind=kind,
+        page=min(page, pages), pages=pages, **_words(),
+    ), 422 if why else 200  # fmt: skip
+
+
+@route(bp, "/search/suggest", Permission.search_use)
+def suggest() -> ResponseReturnValue:
+    """A few hits as a plain list: alone for a script that asks for a part of a page, else as a page."""
+    act, text = current_act(), request.args.get("q", "").strip()
+    hits: list[tuple[dashboard_search.Group, object]] = []
+    words: Words = ()
+    if text and dashboard_search.trouble(text) is None:
+        results = db.read(dashboard_search.search, act, text=text, few=FEW_SUGGESTIONS)
+        hits, words = list(dashboard_search.flat(results, FEW_SUGGESTIONS)), results.words
+    part = request.headers.get("HX-Request") == "true"
+    template = "desk/suggestions.html" if part else "desk/suggest.html"
+    response = make_response(render_template(template, text=text, hits=hits, words=words, **_words()))
+    response.headers["Vary"] = "HX-Request, Cookie"
+    return response
+
+
+def _words() -> dict[str, object]:
+    return {
+        "kinds": KIND_WORDS, "stages": STAGE_WORDS, "issue_words": ISSUE_WORDS, "few": dashboard_search.FEW,
+        "work_kinds": works.KIND_WORDS, "roles": members.ROLE_WORDS, "is_staff": current_act().is_staff,
+    }  # fmt: skip

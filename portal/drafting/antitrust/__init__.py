@@ -1,0 +1,1 @@
+"""Competition-law screening and holds."""

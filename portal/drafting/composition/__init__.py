@@ -1,0 +1,1 @@
+"""Brief + clause library -> first draft."""

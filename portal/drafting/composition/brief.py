@@ -1,0 +1,405 @@
+"""The brief: the facts a letter is composed from, as a file (``brief.toml``) or as JSON. Pure.
+
+Everything a person reads is given once a language of the letter. The file ``brief.toml`` beside the
+rehearsal is a complete example with every field.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, is_dataclass
+from datetime import UTC, date, datetime
+from enum import StrEnum
+from typing import Any, Final, TypeVar
+
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import say
+from portal.drafting.composition.brief_parser import Reader, Text, parse_toml, place_in
+from portal.drafting.text.document import LANGUAGE
+
+FORMAT: Final = "rensho/brief/1"
+MAX_BYTES: Final = 200_000
+JURISDICTIONS: Final = ("jp", "eu", "uk", "us")
+
+
+_Choice = TypeVar("_Choice", bound=StrEnum)
+
+
+class Tone(StrEnum):
+    """How the letter speaks: 要望書, 申入書, 警告書."""
+
+    request = "request"
+    notice = "notice"
+    warning = "warning"
+
+
+class Basis(StrEnum):
+    """Whether a fact was observed (and has an exhibit) or is believed."""
+
+    observed = "observed"
+    belief = "belief"
+
+
+class Publication(StrEnum):
+    """What goes public once the letter is sent; names only of those who agreed to that."""
+
+    nothing = "nothing"
+    letter = "letter"
+    names = "names"
+
+
+class Paper(StrEnum):
+    """What the letter is printed on, if not on A4: what the United States and Canada use."""
+
+    letter = "letter"
+
+
+class Translation(StrEnum):
+    """Where the languages that do not prevail stand, if not as equal parts of the letter."""
+
+    annex = "annex"
+
+
+@dataclass(frozen=True)
+class Flagship:
+    """A member that the letter names early on, by any of its names, with works that everybody knows."""
+
+    member: str
+    works: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class Coalition:
+    """Who stands out among those the letter speaks for.
+
+    ``categories``: whether the members' categories are named. None of this is typed into the text: it is
+    printed from the record, as the consents allow when the letter is issued.
+    """
+
+    categories: bool = False
+    flagships: tuple[Flagship, ...] = ()
+
+
+@dataclass(frozen=True)
+class Agent:
+    """Who accepts service for the addressee; ``address`` is lines by language."""
+
+    names: Text
+    address: Mapping[str, tuple[str, ...]]
+
+
+@dataclass(frozen=True)
+class Addressee:
+    """Whom the letter goes to; ``address`` is lines by language, ``language`` the one it reads (BCP 47)."""
+
+    names: Text
+    office: Text | None
+    person: Text | None
+    address: Mapping[str, tuple[str, ...]]
+    agent: Agent | None = None
+    language: str | None = None
+
+
+@dataclass(frozen=True)
+class Product:
+    """The product or release that is the trigger; ``kind`` says what it is ("a video generation service")."""
+
+    names: Text
+    kind: Text
+    launched: date
+    url: str | None
+    version: str | None = None
+
+
+@dataclass(frozen=True)
+class Fact:
+    """One thing stated about the product, with the numbers of its exhibits."""
+
+    text: Text
+    basis: Basis
+    exhibits: tuple[int, ...]
+
+
+@dataclass(frozen=True)
+class BriefExhibit:
+    """One observed output; ``captured_at`` in UTC, ``sha256`` as ``sha256:`` and hex."""
+
+    number: int
+    title: Text
+    captured_at: datetime
+    url: str | None
+    prompt: str | None
+    version: str | None
+    note: Text | None
+    sha256: str | None
+
+
+@dataclass(frozen=True)
+class Demand:
+    """A demand: a clause of the library by its id, or own words (then ``clause`` is None)."""
+
+    clause: str | None
+    text: Text | None
+    deadline: date | None
+
+
+@dataclass(frozen=True)
+class Brief:
+    """Everything the composer needs besides the association's name and the clause library.
+
+    The first of ``jurisdictions`` governs. ``clauses``: ids of passages that a letter has only if it is
+    asked for them. ``channel``: where members' claims about outputs go.
+    """
+
+    languages: tuple[str, ...]
+    prevails: str
+    jurisdictions: tuple[str, ...]
+    tone: Tone
+    title: Text
+    fields: Text
+    addressee: Addressee
+    delivery: Text
+    product: Product
+    facts: tuple[Fact, ...]
+    exhibits: tuple[BriefExhibit, ...]
+    frames: tuple[str, ...]
+    demands: tuple[Demand, ...]
+    clauses: tuple[str, ...] = ()
+    coalition: Coalition = Coalition()
+    channel: Text | None = None
+    publication: Publication | None = None
+    paper: Paper | None = None
+    translation: Translation | None = None
+
+    @property
+    def jurisdiction(self) -> str:
+        """Whose law governs the letter."""
+        return self.jurisdictions[0]
+
+    def as_json(self) -> dict[str, Any]:
+        """The brief as a JSON value; `from_json` gives the same brief back."""
+        value = _plain(self)
+        assert isinstance(value, dict)
+        return {"format": FORMAT, **value}
+
+
+def _plain(value: object) -> Any:
+    if is_dataclass(value):
+        return {
+            key: _plain(one)
+            for key, one in vars(value).items()
+            if one is not None and not (isinstance(value, Brief) and one == ())
+        }
+    if isinstance(value, Mapping):
+        return {key: _plain(one) for key, one in value.items()}
+    if isinstance(value, tuple):
+        return [_plain(one) for one in value]
+    if isinstance(value, datetime):
+        return value.isoformat().replace("+00:00", "Z")
+    if isinstance(value, date):
+        return value.isoformat()
+    return value
+
+
+def read_toml(data: bytes, name: str = "brief.toml") -> Brief:
+    """The brief in the bytes of a TOML file (UTF-8); *name* is used in messages.
+
+    Raises `Invalid`; each problem's ``where`` names file, line where known, and field.
+    """
+    text, value = parse_toml(data, name, MAX_BYTES)
+    try:
+        return from_json(value)
+    except Invalid as error:
+        raise Invalid(
+            [Problem(place_in(text, name, str(one.where)), one.sentence) for one in error.problems]
+        ) from error
+
+
+# --- reading --------------------------------------------------------------------------------------
+
+
+def from_json(value: Mapping[str, Any]) -> Brief:
+    """The brief of a JSON (or parsed TOML) value.
+
+    Raises `Invalid` with every problem; ``where`` is the field, as in ``demands[2].deadline``.
+    """
+    reader = Reader(_languages(value.get("languages")))
+    if value.get("format") != FORMAT:
+        reader.refuse("format", say("The format must be “%(format)s”.", format=FORMAT))
+    reader.known(value, "", {"format", "jurisdiction", *Brief.__dataclass_fields__})
+    exhibits = tuple(
+        _exhibit(reader, one, n) for n, one in enumerate(reader.tables(value, "exhibits", least=0), 1)
+    )
+    brief = Brief(
+        languages=reader.languages,
+        prevails=reader.choice(value, "prevails", "prevails", reader.languages),
+        jurisdictions=_jurisdictions(reader, value),
+        tone=Tone(reader.choice(value, "tone", "tone", tuple(Tone))),
+        title=reader.text(value, "title", "title", most=200),
+        fields=reader.text(value, "fields", "fields", most=200),
+        addressee=_addressee(reader, reader.table(value, "addressee", "addressee")),
+        delivery=reader.text(value, "delivery", "delivery", most=200),
+        product=_product(reader, reader.table(value, "product", "product")),
+        facts=tuple(
+            _fact(reader, one, n, {exhibit.number for exhibit in exhibits})
+            for n, one in enumerate(reader.tables(value, "facts", least=1), 1)
+        ),
+        exhibits=exhibits,
+        frames=reader.words(value, "frames", "frames"),
+        demands=tuple(
+            _demand(reader, one, n) for n, one in enumerate(reader.tables(value, "demands", least=1), 1)
+        ),
+        clauses=reader.words(value, "clauses", "clauses"),
+        coalition=_coalition(reader, value),
+        channel=reader.text_if_any(value, "channel", "channel", most=200),
+        publication=_choice_if_any(reader, value, "publication", Publication),
+        paper=_choice_if_any(reader, value, "paper", Paper),
+        translation=_choice_if_any(reader, value, "translation", Translation),
+    )
+    if reader.problems:
+        raise Invalid(reader.problems)
+    return brief
+
+
+def _languages(value: object) -> tuple[str, ...]:
+    """The letter's languages. Without them nothing else can be read, so this raises `Invalid` at once."""
+    if (
+        not isinstance(value, list)
+        or not value
+        or any(not isinstance(one, str) or not LANGUAGE.fullmatch(one) for one in value)
+        or len(set(value)) != len(value)
+    ):
+        raise Invalid([Problem("languages", say('List the letter’s languages, as in ["en", "ja"].'))])
+    return tuple(value)
+
+
+def _jurisdictions(reader: Reader, value: Mapping[str, Any]) -> tuple[str, ...]:
+    """One (``jurisdiction``) or several (``jurisdictions``)."""
+    if "jurisdictions" not in value:
+        return (reader.choice(value, "jurisdiction", "jurisdiction", JURISDICTIONS),)
+    if "jurisdiction" in value:
+        reader.refuse("jurisdiction", say("Give “jurisdiction” or “jurisdictions”, not both."))
+    found = reader.words(value, "jurisdictions", "jurisdictions")
+    if not found or len(set(found)) != len(found) or not set(found) <= set(JURISDICTIONS):
+        reader.refuse(
+            "jurisdictions",
+            say("Choose at least one of these, each once: %(names)s.", names=", ".join(JURISDICTIONS)),
+        )
+    return found or JURISDICTIONS[:1]
+
+
+def _choice_if_any(
+    reader: Reader, value: Mapping[str, Any], key: str, choices: type[_Choice]
+) -> _Choice | None:
+    if value.get(key) is None:
+        return None
+    return choices(reader.choice(value, key, key, tuple(choices)))
+
+
+def _coalition(reader: Reader, value: Mapping[str, Any]) -> Coalition:
+    if value.get("coalition") is None:
+        return Coalition()
+    one = reader.table(value, "coalition", "coalition")
+    reader.known(one, "coalition.", {"categories", "flagships"})
+    categories = one.get("categories", False)
+    if not isinstance(categories, bool):
+        reader.refuse("coalition.categories", say("This must be true or false."))
+    flagships = []
+    for n, ship in enumerate(reader.tables(one, "flagships", least=0, within="coalition."), 1):
+        where = f"coalition.flagships[{n}]"
+        reader.known(ship, f"{where}.", {"member", "works"})
+        member = reader.line(ship, "member", f"{where}.member")
+        if member is None:
+            reader.refuse(f"{where}.member", say("Say which member it is, by any of its names."))
+        flagships.append(Flagship(member or "", reader.words(ship, "works", f"{where}.works")))
+    return Coalition(categories is True, tuple(flagships))
+
+
+def _addressee(reader: Reader, value: Mapping[str, Any]) -> Addressee:
+    reader.known(value, "addressee.", set(Addressee.__dataclass_fields__))
+    agent = None
+    if value.get("agent") is not None:
+        given = reader.table(value, "agent", "addressee.agent")
+        reader.known(given, "addressee.agent.", {"names", "address"})
+        agent = Agent(
+            names=reader.text(given, "names", "addressee.agent.names", most=200),
+            address=reader.address(given, "addressee.agent.address"),
+        )
+    language = reader.line(value, "language", "addressee.language")
+    if language is not None and not LANGUAGE.fullmatch(language):
+        reader.refuse("addressee.language", say("A language is written like en or ja."))
+    return Addressee(
+        names=reader.text(value, "names", "addressee.names", most=200),
+        office=reader.text_if_any(value, "office", "addressee.office", most=200),
+        person=reader.text_if_any(value, "person", "addressee.person", most=200),
+        address=reader.address(value, "addressee.address"),
+        agent=agent,
+        language=language,
+    )
+
+
+def _product(reader: Reader, value: Mapping[str, Any]) -> Product:
+    reader.known(value, "product.", set(Product.__dataclass_fields__))
+    launched = reader.day(value, "launched", "product.launched")
+    if launched is None:
+        reader.refuse("product.launched", say("The day of the release is missing."))
+    return Product(
+        names=reader.text(value, "names", "product.names", most=200),
+        kind=reader.text(value, "kind", "product.kind", most=200),
+        launched=launched or date.min,
+        url=reader.line(value, "url", "product.url"),
+        version=reader.line(value, "version", "product.version"),
+    )
+
+
+def _fact(reader: Reader, value: Mapping[str, Any], n: int, known: set[int]) -> Fact:
+    where = f"facts[{n}]"
+    reader.known(value, f"{where}.", {"text", "basis", "exhibits"})
+    basis = Basis(reader.choice(value, "basis", f"{where}.basis", tuple(Basis)))
+    exhibits = value.get("exhibits", [])
+    if not isinstance(exhibits, list) or any(not isinstance(one, int) for one in exhibits):
+        reader.refuse(f"{where}.exhibits", say("List the numbers of the exhibits, as in [1, 2]."))
+        exhibits = []
+    for number in exhibits:
+        if number not in known:
+            reader.refuse(f"{where}.exhibits", say("There is no exhibit %(n)s in this brief.", n=number))
+    if basis is Basis.observed and not exhibits:
+        reader.refuse(
+            f"{where}.exhibits",
+            say("What was observed needs an exhibit. Without one, say that the members believe it."),
+        )
+    return Fact(reader.text(value, "text", f"{where}.text"), basis, tuple(exhibits))
+
+
+def _exhibit(reader: Reader, value: Mapping[str, Any], n: int) -> BriefExhibit:
+    where = f"exhibits[{n}]"
+    reader.known(value, f"{where}.", set(BriefExhibit.__dataclass_fields__))
+    if value.get("number") != n:
+        reader.refuse(
+            f"{where}.number", say("The exhibits are numbered 1, 2, 3 …; here %(n)s is expected.", n=n)
+        )
+    sha256 = reader.line(value, "sha256", f"{where}.sha256")
+    if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):
+        reader.refuse(f"{where}.sha256", say("This is not a digest like sha256:0123…"))
+    return BriefExhibit(
+        number=n,
+        title=reader.text(value, "title", f"{where}.title", most=200),
+        captured_at=reader.instant(value, "captured_at", f"{where}.captured_at")
+        or datetime.min.replace(tzinfo=UTC),
+        url=reader.line(value, "url", f"{where}.url"),
+        prompt=reader.line(value, "prompt", f"{where}.prompt"),
+        version=reader.line(value, "version", f"{where}.version"),
+        note=reader.text_if_any(value, "note", f"{where}.note"),
+        sha256=sha256,
+    )
+
+
+def _demand(reader: Reader, value: Mapping[str, Any], n: int) -> Demand:
+    where = f"demands[{n}]"
+    reader.known(value, f"{where}.", {"clause", "text", "deadline"})
+    clause = reader.line(value, "clause", f"{where}.clause")
+    text = reader.text_if_any(value, "text", f"{where}.text")
+    if (clause is None) == ("text" not in value):
+        reader.refuse(where, say("A demand names a clause or has its own text, one of the two."))
+    return Demand(clause, text, reader.day(value, "deadline", f"{where}.deadline"))

@@ -1,0 +1,302 @@
+"""What comments and proposals share: the campaign's rules, whose it is, who reads it, who is told."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission, Role, new_id, require
+from portal.core.digest import digest_bytes
+from portal.core.errors import Invalid, NotFound, Problem
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
+from portal.drafting import service
+from portal.drafting.antitrust import holds
+from portal.drafting.models import (
+    Comment,
+    Discussion,
+    Proposal,
+    ProposalState,
+    ThreadState,
+    WordingDecision,
+    WordingHold,
+)
+from portal.drafting.service import LetterView, RevisionView
+from portal.drafting.text.alignment import Place
+from portal.drafting.text.document import unprintable
+from portal.drafting.visibility import SHARING, Audience, SharedWhen, Sharing, Written, at_first, readable
+from portal.members import service as members
+from portal.notifications import outbox
+
+MAX_WORDS = 4_000
+"""Characters of a comment or of a reason."""
+
+Row = TypeVar("Row", Comment, Proposal)
+
+
+@dataclass(frozen=True)
+class Rules:
+    """How a campaign's participants discuss its drafts; ``named``: they are told who wrote what."""
+
+    shared: SharedWhen = SharedWhen.nobody
+    named: bool = False
+
+
+@dataclass(frozen=True)
+class Author:
+    """Whose a comment or proposal is, as far as the reader may know.
+
+    ``member`` has the member's names by language; None: the association's, or not told. ``person`` is empty
+    to other members.
+    """
+
+    is_mine: bool
+    is_staff: bool
+    member_id: str | None
+    member: Mapping[str, str] | None
+    person: str
+
+
+# --- the campaign's rules -------------------------------------------------------------------------
+
+
+def rules(session: Session, act: Act, *, campaign_id: str) -> Rules:
+    """How this campaign's drafts are discussed."""
+    require(act, Permission.comment_read)
+    campaigns.get(session, act, campaign_id)
+    row = db.row(session, Discussion, campaign_id)
+    return Rules() if row is None else Rules(row.shared, row.named)
+
+
+def set_rules(session: Session, act: Act, *, campaign_id: str, shared: SharedWhen, named: bool) -> Rules:
+    """Say who reads what members write; it holds at once, also for what was written before."""
+    require(act, Permission.comment_moderate)
+    campaigns.hold(session, campaign_id)
+    row = session.get(Discussion, campaign_id)
+    if row is None:
+        session.add(Discussion(campaign_id=campaign_id, shared=shared, named=named))
+    else:
+        row.shared, row.named = shared, named
+    session.flush()
+    payload = {"shared": shared.value, "named": named}
+    log.append(session, act, "drafting:discussion:set", campaign_id, payload)
+    return Rules(shared, named)
+
+
+# --- what is written ------------------------------------------------------------------------------
+
+
+def words(text: str, field: str, *, may_be_empty: bool = False) -> str:
+    """*text* as it is kept, its line ends made one. Raises `Invalid` at *field*."""
+    text = text.replace("\r\n", "\n").replace("\r", "\n").strip()
+    found = unprintable(text.replace("\n", " ").replace("\t", " "))
+    sentence = None
+    if not text and not may_be_empty:
+        sentence = say("It is empty.")
+    elif len(text) > MAX_WORDS:
+        sentence = say(
+            "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=MAX_WORDS
+        )
+    elif found is not None:
+        sentence = say("It has an invisible or control character (%(code)s); remove it.", code=found)
+    if sentence is not None:
+        raise Invalid([Problem(field, sentence)])
+    return text
+
+
+def common(
+    act: Act, *, revision: RevisionView, language: str, place: Place, audience: Audience, how: Rules
+) -> dict[str, Any]:
+    """The columns that both have. Raises `Invalid` for an audience that the campaign does not allow."""
+    return {
+        "letter_id": revision.letter_id,
+        "revision_id": revision.id,
+        "language": language,
+        "section_id": place[0],
+        "block_id": place[1],
+        "member_id": act.member_id,
+        "written_by": act.person_id,
+        "written_by_name": act.person_name,
+        "written_at": act.at,
+        "audience": audience,
+        "sharing": at_first(audience, how.shared, by_staff=act.is_staff),
+        "sharing_reason": "",
+    }
+
+
+# --- who reads it ---------------------------------------------------------------------------------
+
+
+def reads_all(act: Act) -> bool:
+    """Whether the act is of the secretariat, for which members write, or of the auditor, who reads all.
+
+    Officers are mostly executives of members, competitors of who writes: they read what participants do.
+    """
+    return act.is_staff and (act.may(Permission.comment_moderate) or Role.auditor in act.roles)
+
+
+def visible(
+    session: Session, act: Act, model: type[Row], letter: LetterView, how: Rules
+) -> tuple[tuple[Row, ...], dict[str, str]]:
+    """The letter's comments or proposals that the act may read, oldest first, and which wait for counsel.
+
+    Every way to read one goes through here.
+    """
+    rows = tuple(session.scalars(sa.select(model).where(model.letter_id == letter.id).order_by(model.id)))
+    held = held_of(session, [row.id for row in rows])
+    if reads_all(act):
+        return rows, held
+    written = [
+        Written(row.id, getattr(row, "answers", None), row.member_id, row.sharing, row.id in held)
+        for row in rows
+    ]
+    may = readable(written, act.member_id or "", how.shared)
+    return tuple(row for row in rows if row.id in may), held
+
+
+def to_do(session: Session, act: Act, *, letter_id: str) -> int:
+    """How many comments of members are open and how many proposals undecided, together; for staff."""
+    require(act, Permission.comment_moderate)
+    return sum(_open(session, letter_id)[0])
+
+
+@db.prepared
+def _open(letter_id: str) -> sa.Executable:
+    comments = sa.and_(
+        Comment.answers.is_(None), Comment.member_id.is_not(None), Comment.withdrawn_at.is_(None),
+        Comment.state == ThreadState.open, Comment.letter_id == letter_id,
+    )  # fmt: skip
+    proposals = sa.and_(Proposal.state == ProposalState.open, Proposal.letter_id == letter_id)
+    return sa.select(
+        *(sa.select(sa.func.count()).where(one).scalar_subquery() for one in (comments, proposals))
+    )
+
+
+def held_of(session: Session, ids: Sequence[str]) -> dict[str, str]:
+    """Which of these comments and proposals counsel has not cleared; with the reason where it was refused."""
+    wanted = sa.and_(WordingHold.thing_id.in_(ids), WordingHold.kind.in_(("comment", "proposal")))
+    rows = session.scalars(sa.select(WordingHold).where(wanted))
+    return {row.thing_id: row.reason or "" for row in rows if row.decision is not WordingDecision.cleared}
+
+
+def hold(
+    session: Session, act: Act, row: Comment | Proposal, *, letter: LetterView, text: str, language: str
+) -> None:
+    """Have counsel look first at what others will read; staff's own notes go nowhere."""
+    if act.is_staff and row.audience is Audience.staff:
+        return
+    kind = "comment" if isinstance(row, Comment) else "proposal"
+    campaign_id = letter.campaign_id
+    holds.hold(
+        session, act, kind=kind, thing_id=row.id, campaign_id=campaign_id, text=text, language=language
+    )
+
+
+def authors(session: Session, act: Act, rows: Sequence[Comment | Proposal], how: Rules) -> dict[str, Author]:
+    """Whose each of *rows* is, by its id, as the act may know it."""
+    names = members.member_names(session, {row.member_id for row in rows if row.member_id})
+    return {row.id: _author(act, row, names, how) for row in rows}
+
+
+def _author(act: Act, row: Comment | Proposal, names: Mapping[str, Mapping[str, str]], how: Rules) -> Author:
+    is_mine = row.member_id == act.member_id
+    if row.member_id is None:
+        return Author(is_mine, True, None, None, row.written_by_name if reads_all(act) else "")
+    if not (is_mine or reads_all(act)):
+        # Never the person, and the company only where the campaign says so.
+        return Author(False, False, None, names.get(row.member_id) if how.named else None, "")
+    return Author(is_mine, False, row.member_id, names.get(row.member_id), row.written_by_name)
+
+
+def share(
+    session: Session, act: Act, row: Comment | Proposal, *, letter: LetterView, let: bool, reason: str
+) -> None:
+    """Let participants read it, or keep it to the secretariat; then the author is told why."""
+    new = Sharing.shared if let else Sharing.kept
+    row.sharing = move(SHARING, row.sharing, new, say("What was written"))
+    row.sharing_reason = "" if let else words(reason, "reason")
+    payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
+    thing = "comment" if isinstance(row, Comment) else "proposal"
+    log.append(session, act, f"drafting:{thing}:{new.value}", row.id, payload)
+    if not let:
+        context = {"reason": row.sharing_reason}
+        about = f"{row.id}:{new_id()}"
+        tell(session, act, row, template="drafting/kept", about=about, letter=letter, context=context)
+
+
+# --- two entries of one member become one -----------------------------------------------------------
+
+
+def count_said(session: Session, member_id: str) -> int:
+    """How many comments and proposals a member has written; for `portal.dashboard.member_merge`."""
+    return sum(
+        session.scalar(sa.select(sa.func.count()).where(model.member_id == member_id)) or 0
+        for model in (Comment, Proposal)
+    )
+
+
+def move_member(session: Session, _act: Act, *, twin_id: str, kept_id: str) -> None:
+    """What the entry *twin_id* said is the other's from now on; for `portal.dashboard.member_merge`."""
+    for model in (Comment, Proposal):
+        session.execute(sa.update(model).where(model.member_id == twin_id).values(member_id=kept_id))
+
+
+# --- who is told ----------------------------------------------------------------------------------
+
+
+def tell(
+    session: Session,
+    act: Act,
+    row: Comment | Proposal,
+    *,
+    template: str,
+    about: str,
+    letter: LetterView,
+    context: Mapping[str, Any],
+) -> None:
+    """One message to who wrote *row*, if the person still has a seat there; *about* keeps messages apart."""
+    if row.member_id is None or row.written_by == act.person_id:
+        return
+    for seat in members.live_seats(session, row.member_id):
+        if seat.person_id == row.written_by:
+            outbox.add(
+                session,
+                act,
+                key=f"{template}:{about}:{seat.id}",
+                to=seat.email,
+                language=seat.language,
+                template=template,
+                context={
+                    "member": dict(seat.member_names or {}),
+                    "reader": seat.person_name,
+                    "subject": dict(letter.title),
+                    "path": path_of(row.revision_id, (row.section_id, row.block_id)),
+                    **context,
+                },
+            )
+
+
+def path_of(revision_id: str, place: Place) -> str:
+    """The address of a passage's page; the subject has no section, a heading no block."""
+    return f"/revisions/{revision_id}/passages/{place[0] or '-'}/{place[1] or '-'}"
+
+
+def lock(session: Session, act: Act, model: type[Row], thing_id: str) -> tuple[Row, LetterView]:
+    """A comment or proposal that the act may read, locked with its letter. Raises `NotFound`."""
+    row = session.get(model, thing_id)
+    if row is None:
+        raise NotFound
+    letter = service.letter(session, act, letter_id=row.letter_id)
+    letter = service.hold(session, letter.id)
+    row = db.lock(session, model, thing_id)
+    how = rules(session, act, campaign_id=letter.campaign_id)
+    if all(one.id != row.id for one in visible(session, act, model, letter, how)[0]):
+        raise NotFound
+    return row, letter

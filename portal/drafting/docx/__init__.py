@@ -1,0 +1,1 @@
+"""Word round trip with tracked changes."""

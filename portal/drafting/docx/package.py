@@ -1,0 +1,152 @@
+"""A .docx from outside, opened with care: what it may be, how much of it is read, and as which XML. Pure.
+
+Nothing in the file is ever followed or carried out: no entity, no link, no macro, no picture. Parts that
+are not read are not unpacked either.
+"""
+
+from __future__ import annotations
+
+import io
+import posixpath
+import zipfile
+import zlib
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from lxml import etree
+
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import Sentence, say
+from portal.drafting.docx.structure import CONTENT_TYPES, RELATIONS, W
+
+MAX_BYTES: Final = 10 * 2**20
+"""Of the file as it is sent."""
+MAX_READ: Final = 30 * 2**20
+"""Bytes of all parts that are read, once unpacked; a letter of 100 pages has one or two million."""
+MAX_PARTS: Final = 1_000
+_HARMLESS: Final = frozenset({"hyperlink", "attachedTemplate"})
+"""What Word writes with an address outside into any letter; the others would be loaded when it is opened."""
+
+
+def refused(sentence: Sentence) -> Invalid:
+    """Why the file is not read."""
+    return Invalid([Problem("file", sentence)], sentence)
+
+
+@dataclass(frozen=True)
+class Opened:
+    """The parts of a file that are read, as XML roots; ``about`` are its document properties by name."""
+
+    body: Any
+    notes: Mapping[str, Any]
+    comments: Any = None
+    others: tuple[Any, ...] = ()
+    about: Mapping[str, str] = field(default_factory=dict)
+
+
+def opened(data: bytes) -> Opened:
+    """The file's parts. Raises `Invalid` with the reason where it is no Word file, or none that is safe."""
+    if len(data) > MAX_BYTES:
+        raise refused(say("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
+    if data.startswith(b"\xd0\xcf\x11\xe0"):
+        raise refused(
+            say(
+                "This is an old Word file (.doc) or one with a password. Save it as .docx without a password."
+            )
+        )
+    try:
+        with zipfile.ZipFile(io.BytesIO(data)) as archive:
+            return _Package(archive).opened()
+    except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OSError, ValueError) as error:
+        raise refused(say("This is no Word file (.docx), or it is damaged.")) from error
+
+
+class _Package:
+    def __init__(self, archive: zipfile.ZipFile) -> None:
+        self._archive = archive
+        self._names = archive.namelist()
+        self._left = MAX_READ
+        if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
+            raise refused(say("The file has too many parts, or one of them twice."))
+        if any(info.flag_bits & 1 for info in archive.infolist()):
+            raise refused(say("The file has a password. Save it without one."))
+
+    def opened(self) -> Opened:
+        self._refuse_macros()
+        main = next((path for kind, path in self._relations("") if kind == "officeDocument"), "")
+        document = self._xml(main) if main in self._names else None
+        body = None if document is None else document.find(f"{{{W}}}body")
+        if body is None:
+            raise refused(say("This is no Word file (.docx), or it is damaged."))
+        parts: dict[str, list[Any]] = {}
+        for kind, path in self._relations(main):
+            if kind in {"footnotes", "endnotes", "comments", "header", "footer"} and path in self._names:
+                parts.setdefault(kind, []).append(self._xml(path))
+        notes = {
+            f"{kind}/{note.get(f'{{{W}}}id')}": note
+            for kind in ("footnotes", "endnotes")
+            for root in parts.get(kind, ())
+            for note in root
+        }
+        others = (*parts.get("header", ()), *parts.get("footer", ()))
+        return Opened(body, notes, next(iter(parts.get("comments", ())), None), others, self._about())
+
+    def _refuse_macros(self) -> None:
+        if "[Content_Types].xml" not in self._names:
+            raise refused(say("This is no Word file (.docx), or it is damaged."))
+        types = self._xml("[Content_Types].xml")
+        kinds = [one.get("ContentType", "") for one in types.iter(f"{{{CONTENT_TYPES}}}*")]
+        if any("macroEnabled" in kind or "vbaProject" in kind for kind in kinds) or any(
+            name.lower().endswith("vbaproject.bin") for name in self._names
+        ):
+            raise refused(say("The file has macros. Save it as a Word document without macros (.docx)."))
+
+    def _relations(self, part: str) -> Iterator[tuple[str, str]]:
+        """The parts that *part* names, as kind and path. Raises `Invalid` for one outside."""
+        folder, name = posixpath.split(part)
+        path = posixpath.join(folder, "_rels", f"{name}.rels")
+        if path not in self._names:
+            return
+        for one in self._xml(path).iter(f"{{{RELATIONS}}}Relationship"):
+            kind, target = one.get("Type", "").rpartition("/")[2], one.get("Target", "")
+            if one.get("TargetMode") != "External":
+                yield kind, posixpath.normpath(posixpath.join("/", folder, target)).lstrip("/")
+            elif kind not in _HARMLESS:
+                raise refused(
+                    say(
+                        "The file would load something from outside: %(what)s. Take it out and save again.",
+                        what="".join(c for c in target if c.isprintable())[:200],
+                    )
+                )
+
+    def _about(self) -> dict[str, str]:
+        """Document properties: the portal's own, and ``lastModifiedBy``."""
+        found: dict[str, str] = {}
+        for path in ("docProps/custom.xml", "docProps/core.xml"):
+            if path in self._names:
+                for one in self._xml(path):
+                    name = one.get("name") or etree.QName(one).localname
+                    found[name] = "".join(one.itertext())[:200]
+        return found
+
+    def _xml(self, name: str) -> Any:
+        """A part's root element. Raises `Invalid` for a bomb, a document type, and what is no XML."""
+        with self._archive.open(name) as file:
+            data = file.read(self._left + 1)
+        self._left -= len(data)  # also of a part that is named, and read, again
+        if self._left < 0:
+            raise refused(say("The file has far more text than a letter can have."))
+        parser = etree.XMLParser(
+            resolve_entities=False, no_network=True, load_dtd=False, huge_tree=False, remove_comments=True,
+            remove_pis=True,
+        )  # fmt: skip
+        try:
+            root = etree.fromstring(data, parser)
+        except etree.XMLSyntaxError as error:
+            raise refused(say("A part of the file cannot be read: %(name)s.", name=name)) from error
+        if root.getroottree().docinfo.internalDTD is not None:
+            raise refused(
+                say("A part of the file has a document type, which no Word file has: %(name)s.", name=name)
+            )
+        return root

@@ -1,0 +1,356 @@
+"""A revision as a Word file that lawyers edit and give back. Pure; the same revision gives the same bytes.
+
+Written part by part (ECMA-376), because what the file is for has no place in the libraries that write
+.docx: bookmarks around each passage, footnotes, tracked changes switched on.
+"""
+
+from __future__ import annotations
+
+import io
+import zipfile
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import count
+from typing import Any, Final
+
+from lxml import etree
+from lxml.builder import ElementMaker
+
+from portal.core.i18n.messages import say
+from portal.drafting.docx.structure import (
+    CONTENT_TYPES,
+    CUSTOM,
+    DIGEST_NAME,
+    RELATIONS,
+    VALUES,
+    Char,
+    Passage,
+    PassageKind,
+    R,
+    W,
+    bookmarks,
+    passages,
+)
+from portal.drafting.docx.styles import STYLES
+from portal.drafting.text.alignment import Place
+from portal.drafting.text.document import Document
+
+MIMETYPE: Final = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"
+_OFFICE: Final = "application/vnd.openxmlformats-officedocument"
+_CORE: Final = "http://schemas.openxmlformats.org/package/2006/metadata/core-properties"
+_DC: Final = "http://purl.org/dc/elements/1.1/"
+_TERMS: Final = "http://purl.org/dc/terms/"
+_XSI: Final = "http://www.w3.org/2001/XMLSchema-instance"
+_PROPERTIES: Final = "{D5CDD505-2E9C-101B-9397-08002B2CF9AE}"
+"""The format id that every custom property has, by the standard."""
+_WORDS: Final = {"en": "en-GB", "ja": "ja-JP"}
+"""Word spells and breaks by a language with its country."""
+
+_w: Final = ElementMaker(namespace=W, nsmap={"w": W, "r": R})
+
+
+@dataclass(frozen=True)
+class About:
+    """What the file says of itself besides the text: the letter's number, its revision's, when published.
+
+    Both numbers are 0 for a draft that is no revision, and does not come back to the portal.
+    """
+
+    letter: int
+    revision: int
+    published_at: datetime
+
+
+def write(document: Document, about: About) -> bytes:
+    """The revision as .docx: all its languages, one after the other, each with its own header."""
+    some = passages(document, about.revision)
+    if not about.revision:
+        some = tuple(one for one in some if one.kind is not PassageKind.guide)
+    names = bookmarks(some)
+    body = _Body(names)
+    for number, language in enumerate(document.languages, 1):
+        for one in some:
+            if one.language == language:
+                body.add(one, number)
+        body.end_part(number, last=number == len(document.languages))
+    headers = {
+        f"word/header{number}.xml": _header(document.subject[language], language, about.revision)
+        for number, language in enumerate(document.languages, 1)
+    }
+    return _packed(
+        {
+            "[Content_Types].xml": _content_types(list(headers)),
+            "_rels/.rels": _relations(
+                [
+                    ("officeDocument", "word/document.xml"),
+                    ("custom-properties", "docProps/custom.xml"),
+                    ("core-properties", "docProps/core.xml"),
+                ]
+            ),
+            "docProps/core.xml": _core(document, about),
+            "docProps/custom.xml": _custom(document, about),
+            "word/document.xml": _w.document(body.root),
+            "word/_rels/document.xml.rels": _relations(
+                [
+                    *(("header", name.removeprefix("word/")) for name in headers),
+                    ("styles", "styles.xml"),
+                    ("numbering", "numbering.xml"),
+                    ("settings", "settings.xml"),
+                    ("footnotes", "footnotes.xml"),
+                ]
+            ),
+            "word/footnotes.xml": _w.footnotes(*_separators(), *body.notes),
+            "word/numbering.xml": _numbering(document.languages),
+            "word/settings.xml": _settings(document.prevails),
+            "word/styles.xml": STYLES,
+            **headers,
+        }
+    )
+
+
+def _packed(parts: Mapping[str, Any]) -> bytes:
+    """The parts as a ZIP file without a time of its own."""
+    file = io.BytesIO()
+    with zipfile.ZipFile(file, "w") as archive:
+        for name, part in parts.items():
+            data = (
+                part.encode()
+                if isinstance(part, str)
+                else etree.tostring(part, encoding="UTF-8", xml_declaration=True, standalone=True)
+            )
+            info = zipfile.ZipInfo(name, (1980, 1, 1, 0, 0, 0))
+            info.compress_type = zipfile.ZIP_DEFLATED
+            info.create_system = 0
+            archive.writestr(info, data)
+    return file.getvalue()
+
+
+# --- the text -------------------------------------------------------------------------------------
+
+
+class _Body:
+    """The document's body and its footnotes, which are numbered as they come."""
+
+    def __init__(self, names: Mapping[tuple[str, Place], str]) -> None:
+        self.root = _w.body()
+        self.notes: list[Any] = []
+        self._names = names
+        self._marks = count(1)
+
+    def add(self, one: Passage, part: int) -> None:
+        """One paragraph within its bookmark; *part* is the place of its language, 1 for the first."""
+        mark = str(next(self._marks))
+        start = _set(_w.bookmarkStart(), id=mark, name=self._names[one.language, one.place])
+        end = _set(_w.bookmarkEnd(), id=mark)
+        runs = self._runs(one.chars, one.language)
+        self.root.append(_w.p(_properties(one.kind, part), start, *runs, end))
+
+    def _runs(self, chars: Sequence[Char], language: str) -> Iterator[Any]:
+        text, emphasis = "", False
+        for one in chars:
+            if text and (one.note is not None or one.emphasis != emphasis):
+                yield run(text, language, emphasis=emphasis)
+                text = ""
+            emphasis = one.emphasis
+            if one.note is None:
+                text += one.text
+            else:
+                yield self._note(one.note, language)
+        if text:
+            yield run(text, language, emphasis=emphasis)
+
+    def _note(self, chars: Sequence[Char], language: str) -> Any:
+        """A footnote's mark in the text; the footnote itself goes to the others."""
+        number = str(len(self.notes) + 1)
+        words = run(" " + "".join(one.text for one in chars), language)
+        itself = _w.r(_w.rPr(_val("rStyle", "FootnoteReference")), _w.footnoteRef())
+        paragraph = _w.p(_w.pPr(_val("pStyle", "FootnoteText")), itself, words)
+        self.notes.append(_set(_w.footnote(paragraph), id=number))
+        mark = _set(_w.footnoteReference(), id=number)
+        return _w.r(_w.rPr(_val("rStyle", "FootnoteReference")), mark)
+
+    def end_part(self, number: int, *, last: bool) -> None:
+        """A language ends with its own header and page size; the next begins on a new page."""
+        reference = _set(_w.headerReference(), type="default")
+        reference.set(f"{{{R}}}id", f"rId{number}")
+        section = _w.sectPr(
+            reference,
+            _val("type", "nextPage"),
+            _set(_w.pgSz(), w="11906", h="16838"),
+            _set(_w.pgMar(), top="1701", right="1418", bottom="1418", left="1418", header="794", footer="709",
+                 gutter="0"),
+        )  # fmt: skip
+        if last:
+            self.root.append(section)
+        else:
+            self.root[-1].find(f"{{{W}}}pPr").append(section)
+
+
+def run(text: str, language: str, *, emphasis: bool = False) -> Any:
+    """A run of text in its language, with the fonts of its script."""
+    japanese = language.partition("-")[0] == "ja"
+    properties = _w.rPr()
+    if emphasis:
+        # Japanese has no italics: what is slanted there reads as broken.
+        properties.append(_val("rStyle", "Strong" if japanese else "Emphasis"))
+    if japanese:
+        properties.append(_set(_w.rFonts(), hint="eastAsia"))
+    properties.append(_set(_w.lang(), val=_WORDS.get(language, language), eastAsia="ja-JP"))
+    return _w.r(properties, _text(text))
+
+
+def _text(text: str) -> Any:
+    element = _w.t(text)
+    element.set("{http://www.w3.org/XML/1998/namespace}space", "preserve")
+    return element
+
+
+_STYLE_OF: Final = {
+    PassageKind.guide: "Guide",
+    PassageKind.subject: "Title",
+    PassageKind.heading: "Heading1",
+    PassageKind.paragraph: "BodyText",
+    PassageKind.demand: "ListNumber",
+}
+
+
+def _properties(kind: PassageKind, part: int) -> Any:
+    """A paragraph's style, and its number where it has one: counted by Word for each language anew."""
+    properties = _w.pPr(_val("pStyle", _STYLE_OF[kind]))
+    if kind in {PassageKind.heading, PassageKind.demand}:
+        number = 2 * part - (kind is PassageKind.heading)
+        properties.append(_w.numPr(_val("ilvl", "0"), _val("numId", str(number))))
+    return properties
+
+
+def _val(tag: str, value: str) -> Any:
+    return _set(_w(tag), val=value)
+
+
+def _set(element: Any, **attributes: str) -> Any:
+    for name, value in attributes.items():
+        element.set(f"{{{W}}}{name}", value)
+    return element
+
+
+# --- the other parts ------------------------------------------------------------------------------
+
+
+def _separators() -> Iterator[Any]:
+    """The line above footnotes; Word calls a file without it damaged."""
+    for number, kind in (("-1", "separator"), ("0", "continuationSeparator")):
+        yield _set(_w.footnote(_w.p(_w.r(_w(kind)))), type=kind, id=number)
+
+
+def _header(subject: str, language: str, revision: int) -> Any:
+    """The subject and the revision on the left, the page's number on the right."""
+    what = say("Revision %(n)s", n=revision) if revision else say("Draft")
+    left = f"{what.render(language)} · {subject}"
+    pages: list[Any] = []
+    for name, before in (("PAGE", ""), ("NUMPAGES", " / ")):
+        if before:
+            pages.append(run(before, language))
+        pages.append(_set(_w.fldSimple(run("1", language)), instr=name))
+    tab = _w.r(_w.tab())
+    return _w.hdr(_w.p(_w.pPr(_val("pStyle", "Header")), run(left, language), tab, *pages))
+
+
+def _numbering(languages: Sequence[str]) -> Any:
+    """Two counts for each language: its sections (I., 第1) and its demands (1.)."""
+    definitions, numbers = [], []
+    for part, language in enumerate(languages, 1):
+        japanese = language.partition("-")[0] == "ja"
+        heading = ("decimal", "第%1") if japanese else ("upperRoman", "%1.")
+        for number, (format_, text) in ((2 * part - 1, heading), (2 * part, ("decimal", "%1."))):
+            level = _w.lvl(
+                _val("start", "1"),
+                _val("numFmt", format_),
+                _val("lvlText", text),
+                _val("lvlJc", "left"),
+                _w.pPr(_set(_w.ind(), left="567", hanging="567")),
+            )
+            definition = _w.abstractNum(_val("multiLevelType", "singleLevel"), _set(level, ilvl="0"))
+            definitions.append(_set(definition, abstractNumId=str(number)))
+            numbers.append(_set(_w.num(_val("abstractNumId", str(number))), numId=str(number)))
+    return _w.numbering(*definitions, *numbers)
+
+
+def _settings(prevails: str) -> Any:
+    compatible = _set(
+        _w.compatSetting(), name="compatibilityMode", uri="http://schemas.microsoft.com/office/word", val="15"
+    )
+    return _w.settings(
+        _w.trackRevisions(),
+        _val("defaultTabStop", "567"),
+        _val("characterSpacingControl", "doNotCompress"),
+        _w.footnotePr(_set(_w.footnote(), id="-1"), _set(_w.footnote(), id="0")),
+        _w.compat(compatible),
+        _set(_w.themeFontLang(), val=_WORDS.get(prevails, prevails), eastAsia="ja-JP"),
+    )
+
+
+def _core(document: Document, about: About) -> Any:
+    make = ElementMaker(namespace=_CORE, nsmap={"cp": _CORE, "dc": _DC, "dcterms": _TERMS, "xsi": _XSI})
+    dc = ElementMaker(namespace=_DC)
+    at = about.published_at.strftime("%Y-%m-%dT%H:%M:%SZ")
+    times = []
+    for name in ("created", "modified"):
+        time = ElementMaker(namespace=_TERMS)(name, at)
+        time.set(f"{{{_XSI}}}type", "dcterms:W3CDTF")
+        times.append(time)
+    return make.coreProperties(
+        dc.title(document.subject[document.prevails]), dc.identifier(document.digest), *times
+    )
+
+
+def _custom(document: Document, about: About) -> Any:
+    make = ElementMaker(namespace=CUSTOM, nsmap={None: CUSTOM, "vt": VALUES})
+    value = ElementMaker(namespace=VALUES)
+    told = {
+        "Rensho letter": str(about.letter),
+        "Rensho revision": str(about.revision),
+        DIGEST_NAME: document.digest,
+    }
+    return make.Properties(
+        *(
+            make.property(value.lpwstr(text), fmtid=_PROPERTIES, pid=str(number), name=name)
+            for number, (name, text) in enumerate(told.items(), 2)
+        )
+    )
+
+
+def _relations(some: Sequence[tuple[str, str]]) -> Any:
+    """The relations of a part: ``rId1``, ``rId2`` … in the order given."""
+    make = ElementMaker(namespace=RELATIONS, nsmap={None: RELATIONS})
+    package = "http://schemas.openxmlformats.org/package/2006/relationships/metadata"
+    return make.Relationships(
+        *(
+            make.Relationship(
+                Id=f"rId{number}", Type=f"{package if kind == 'core-properties' else R}/{kind}", Target=target
+            )
+            for number, (kind, target) in enumerate(some, 1)
+        )
+    )
+
+
+def _content_types(headers: Sequence[str]) -> Any:
+    make = ElementMaker(namespace=CONTENT_TYPES, nsmap={None: CONTENT_TYPES})
+    words = f"{_OFFICE}.wordprocessingml"
+    types = {
+        "word/document.xml": f"{words}.document.main+xml",
+        **{
+            f"word/{one}.xml": f"{words}.{one}+xml"
+            for one in ("styles", "numbering", "settings", "footnotes")
+        },
+        **dict.fromkeys(headers, f"{words}.header+xml"),
+        "docProps/custom.xml": f"{_OFFICE}.custom-properties+xml",
+        "docProps/core.xml": "application/vnd.openxmlformats-package.core-properties+xml",
+    }
+    return make.Types(
+        make.Default(
+            Extension="rels", ContentType="application/vnd.openxmlformats-package.relationships+xml"
+        ),
+        make.Default(Extension="xml", ContentType="application/xml"),
+        *(make.Override(PartName=f"/{name}", ContentType=kind) for name, kind in types.items()),
+    )

@@ -1,0 +1,132 @@
+"""The forms of the clause library."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from flask_babel import lazy_gettext as _l
+from wtforms import (
+    DateField,
+    IntegerField,
+    RadioField,
+    SelectField,
+    SelectMultipleField,
+    StringField,
+    TextAreaField,
+)
+from wtforms.validators import DataRequired, InputRequired, Length, NumberRange, Optional
+from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
+
+from portal.drafting.composition.brief import Tone
+from portal.drafting.composition.clauses import Clause, Purpose, one_line
+from portal.drafting.composition.custom_clauses import MAX_ID, MAX_NOTE, MAX_TEXT
+from portal.drafting.composition.library import MAX_REASON
+from portal.drafting.filters import JURISDICTION_WORDS, PURPOSE_WORDS, TONE_WORDS
+from portal.web.access import Form, a_year_in_reach, language
+
+LANGUAGES: Final = ("en", "ja")
+"""The languages in which the association writes clauses."""
+_MOST: Final = 2 * MAX_TEXT  # typed with line breaks; the rule itself counts the paragraph
+
+
+def _text(label: Any, code: str) -> TextAreaField:
+    return TextAreaField(label, [Optional(), Length(max=_MOST)], render_kw={"lang": code, "class": "text"})
+
+
+def _kept(label: Any, code: str) -> TextAreaField:
+    return TextAreaField(label, [Optional(), Length(max=MAX_NOTE)], render_kw={"lang": code})
+
+
+def _line(typed: str | None) -> str:
+    return " ".join((typed or "").split())
+
+
+class ClauseForm(Form):
+    """A version of a clause as staff write it."""
+
+    id = StringField(
+        _l("Name of the clause"), [DataRequired(), Length(max=MAX_ID)], render_kw={"spellcheck": "false"}
+    )
+    purpose = SelectField(_l("Purpose"))
+    jurisdiction = SelectField(_l("Law of"))
+    tones = SelectMultipleField(
+        _l("Kinds of letter"), widget=ListWidget(prefix_label=False), option_widget=CheckboxInput()
+    )
+    text_en = _text(_l("English text"), "en")
+    text_ja = _text(_l("Japanese text"), "ja")
+    keep_en = _kept(_l("English words that must stay"), "en")
+    keep_ja = _kept(_l("Japanese words that must stay"), "ja")
+    citation = StringField(_l("Provision or judgment"), [Optional(), Length(max=MAX_NOTE)])
+    source = StringField(_l("Where it was read"), [Optional(), Length(max=MAX_NOTE)])
+    source_url = StringField(_l("Its web address"), [Optional(), Length(max=MAX_NOTE)])
+    contested_by = StringField(_l("Who contests it, and how"), [Optional(), Length(max=MAX_NOTE)])
+    valid_from = DateField(_l("Holds from"), [Optional(), a_year_in_reach])
+    valid_until = DateField(_l("Holds until"), [Optional(), a_year_in_reach])
+    optional = RadioField(_l("Which letters have it"), default="yes")
+    order = IntegerField(
+        _l("Place among clauses of its purpose"), [InputRequired(), NumberRange(0, 999)], default=50
+    )
+    not_with = StringField(_l("Not together with"), [Optional(), Length(max=MAX_NOTE)])
+    note = TextAreaField(
+        _l("What is new, and why"), [DataRequired(_l("Say what is new, and why.")), Length(max=MAX_REASON)]
+    )
+    after = IntegerField(validators=[Optional()], widget=HiddenInput())
+
+    def offer(self) -> None:
+        """Put the choices into the reader's language."""
+        said = language()
+        self.purpose.choices = [(one.value, word.render(said)) for one, word in PURPOSE_WORDS.items()]
+        self.jurisdiction.choices = [(one, word.render(said)) for one, word in JURISDICTION_WORDS.items()]
+        self.tones.choices = [(one.value, word.render(said)) for one, word in TONE_WORDS.items()]
+        self.optional.choices = [
+            ("no", _l("every letter of its purpose, law and kind")),
+            ("yes", _l("only letters whose brief names it")),
+        ]
+
+    def show(self, clause: Clause, number: int) -> None:
+        """Begin from *clause*, which is version *number*."""
+        for name in ("id", "jurisdiction", "citation", "source", "source_url", "contested_by", "order"):
+            self[name].data = getattr(clause, name)
+        self.purpose.data, self.tones.data = clause.purpose.value, sorted(clause.tones)
+        self.valid_from.data, self.valid_until.data = clause.valid_from, clause.valid_until
+        self.optional.data = "yes" if clause.optional else "no"
+        self.not_with.data = " ".join(sorted(clause.not_with))
+        self.after.data = number
+        for code in LANGUAGES:
+            self[f"text_{code}"].data = clause.text.get(code, "")
+            self[f"keep_{code}"].data = "\n".join(clause.keep.get(code, ()))
+
+    @property
+    def clause(self) -> Clause:
+        """What was entered; the rules of `own_clauses.problems` are not asked here."""
+        texts = {code: one_line(self[f"text_{code}"].data or "", code) for code in LANGUAGES}
+        kept = {code: (self[f"keep_{code}"].data or "").splitlines() for code in LANGUAGES}
+        return Clause(
+            id=(self.id.data or "").strip(),
+            purpose=Purpose(self.purpose.data),
+            jurisdiction=self.jurisdiction.data,
+            tones=frozenset(Tone(one) for one in self.tones.data or ()),
+            order=self.order.data,
+            text={code: words for code, words in texts.items() if words},
+            verified_by="",
+            verified_on=None,
+            valid_from=self.valid_from.data,
+            valid_until=self.valid_until.data,
+            not_with=frozenset((self.not_with.data or "").replace(",", " ").split()),
+            keep={
+                code: words
+                for code in LANGUAGES
+                if (words := tuple(one.strip() for one in kept[code] if one.strip()))
+            },
+            optional=self.optional.data == "yes",
+            citation=_line(self.citation.data),
+            source=_line(self.source.data),
+            source_url=_line(self.source_url.data),
+            contested_by=_line(self.contested_by.data),
+        )
+
+
+class ReasonForm(Form):
+    """Why counsel releases the words of a clause, or takes the release back."""
+
+    reason = TextAreaField(_l("Reason"), [DataRequired(_l("Say why.")), Length(max=MAX_REASON)])

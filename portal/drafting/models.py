@@ -1,0 +1,325 @@
+"""The letter's identity, its working copy, its revisions. Private to this room."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from enum import StrEnum
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Mapped, mapped_column
+
+from portal.db import Base, Digest, Id, Instant, Json, append_only, choice
+from portal.drafting.visibility import Audience, SharedWhen, Sharing
+
+
+class RevisionKind(StrEnum):
+    """What a revision changes: something that carries meaning, or only spelling and setting."""
+
+    material = "material"
+    editorial = "editorial"
+
+
+class ThreadState(StrEnum):
+    """Whether something is still to be done about a thread."""
+
+    open = "open"
+    resolved = "resolved"
+
+
+THREAD: Final = {
+    ThreadState.open: frozenset({ThreadState.resolved}),
+    ThreadState.resolved: frozenset({ThreadState.open}),
+}
+
+
+class ProposalState(StrEnum):
+    """What became of a proposal: its words were taken, others instead, or none."""
+
+    open = "open"
+    accepted = "accepted"
+    adapted = "adapted"
+    declined = "declined"
+    withdrawn = "withdrawn"
+
+
+PROPOSAL: Final = {
+    **{state: frozenset[ProposalState]() for state in ProposalState},
+    ProposalState.open: frozenset(ProposalState) - {ProposalState.open},
+}
+
+
+class ReleaseKind(StrEnum):
+    """What counsel decided about the words of a clause."""
+
+    released = "released"
+    withdrawn = "withdrawn"
+
+
+class Letter(Base):
+    """One letter of a campaign. Its state is derived (DESIGN §4) and stands nowhere."""
+
+    __tablename__ = "letter"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True)
+    campaign_id: Mapped[str] = mapped_column(
+        Id, sa.ForeignKey("campaign.id"), comment="the dispute it is about"
+    )
+    number: Mapped[int] = mapped_column(comment="1, 2, 3 … within the campaign")
+    languages: Mapped[Any] = mapped_column(Json, comment="list of BCP 47 tags, in the order of printing")
+    prevails: Mapped[str] = mapped_column(sa.String(35), comment="the language that decides in case of doubt")
+    brief: Mapped[Any] = mapped_column(Json, comment="the brief it was composed from, rensho/brief/1")
+    created_at: Mapped[datetime] = mapped_column(Instant)
+    created_by: Mapped[str | None] = mapped_column(
+        Id, sa.ForeignKey("person.id"), comment="None: the portal itself"
+    )
+    abandoned_at: Mapped[datetime | None] = mapped_column(Instant, comment="when staff gave the letter up")
+    origins: Mapped[Any] = mapped_column(
+        Json,
+        server_default=sa.text("'{}'"),
+        comment="by section/block, the id of the clause it was composed from",
+    )
+    supplements: Mapped[Any | None] = mapped_column(
+        Json, comment="the issued letter that members join by this one: drafting.service.Supplemented"
+    )
+
+    __table_args__ = (sa.UniqueConstraint("campaign_id", "number"),)
+
+
+class BriefPart(Base):
+    """A step of the campaign's guided brief as it was left; empty once a letter is composed from it."""
+
+    __tablename__ = "brief_draft"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    step: Mapped[str] = mapped_column(sa.String(20), primary_key=True, comment="portal.drafting.guided.Step")
+    answers: Mapped[Any] = mapped_column(Json, comment="the step's part of rensho/brief/1, as far as it goes")
+    version: Mapped[int] = mapped_column(
+        comment="one more with every save; a save names the one it began from"
+    )
+    saved_at: Mapped[datetime] = mapped_column(Instant)
+    saved_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    saved_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name shown to whoever saves after")
+
+
+class WorkingText(Base):
+    """The working copy in one language, as staff edit it; overwritten by every save."""
+
+    __tablename__ = "letter_text"
+
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
+    language: Mapped[str] = mapped_column(sa.String(35), primary_key=True, comment="BCP 47 tag")
+    text: Mapped[str] = mapped_column(sa.Text, comment="editing format, at most 200,000 characters")
+    version: Mapped[int] = mapped_column(
+        comment="one more with every save; a save names the one it began from"
+    )
+    saved_at: Mapped[datetime] = mapped_column(Instant)
+    saved_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    saved_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name shown to whoever saves after")
+
+    __table_args__ = (sa.CheckConstraint("length(text) <= 200000", name="text_length"),)
+
+
+class Editor(Base):
+    """Somebody has the working copy open: the last time its page was asked for, or asked by itself."""
+
+    __tablename__ = "letter_editor"
+
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), primary_key=True)
+    name: Mapped[str] = mapped_column(sa.Text, comment="the name shown to the others")
+    seen_at: Mapped[datetime] = mapped_column(Instant, comment="rows of some minutes ago are deleted")
+
+
+class Revision(Base):
+    """A published text in all its languages: numbered, never changed."""
+
+    __tablename__ = "revision"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True)
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))
+    number: Mapped[int] = mapped_column(comment="1, 2, 3 … within the letter")
+    digest: Mapped[str] = mapped_column(
+        Digest, comment="of the document's canonical form, over all languages"
+    )
+    document: Mapped[Any] = mapped_column(Json, comment="languages, prevails, subject, sections")
+    note: Mapped[str] = mapped_column(sa.Text, comment="what changed and why, for the members")
+    kind: Mapped[RevisionKind] = mapped_column(choice(RevisionKind, "revision_kind"))
+    published_at: Mapped[datetime] = mapped_column(Instant)
+    published_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    subject: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="the document's, by language; null: published before this was kept"
+    )
+
+    __table_args__ = (sa.UniqueConstraint("letter_id", "number"), sa.Index("ix_revision_digest", "digest"))
+
+
+class Reading(Base):
+    """A person said, for a member, that the revision was read (never a GET: mail scanners open links)."""
+
+    __tablename__ = "revision_reading"
+
+    revision_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"), primary_key=True)
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), primary_key=True)
+    at: Mapped[datetime] = mapped_column(Instant)
+
+
+class Discussion(Base):
+    """How the participants of a campaign discuss its drafts; without a row only with the secretariat."""
+
+    __tablename__ = "discussion"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    shared: Mapped[SharedWhen] = mapped_column(
+        choice(SharedWhen, "shared"), comment="when participants read what another of them wrote for them"
+    )
+    named: Mapped[bool] = mapped_column(comment="whether they are told whose it is")
+
+
+class _Written:
+    """What a comment and a proposal have in common: whose, about which text, and who reads it."""
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))
+    revision_id: Mapped[str] = mapped_column(
+        Id, sa.ForeignKey("revision.id"), comment="the text it speaks of, which never changes"
+    )
+    language: Mapped[str] = mapped_column(sa.String(35), comment="BCP 47 tag")
+    section_id: Mapped[str] = mapped_column(sa.String(40), comment="in that revision; empty: the subject")
+    block_id: Mapped[str] = mapped_column(sa.String(40), comment="in that revision; empty: the heading")
+    member_id: Mapped[str | None] = mapped_column(
+        Id, sa.ForeignKey("member.id"), comment="whose; null: the association's"
+    )
+    written_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    written_by_name: Mapped[str] = mapped_column(sa.Text, comment="the person's name then")
+    written_at: Mapped[datetime] = mapped_column(Instant)
+    audience: Mapped[Audience] = mapped_column(
+        choice(Audience, "audience"), comment="for whom it was written"
+    )
+    sharing: Mapped[Sharing] = mapped_column(
+        choice(Sharing, "sharing"), comment="whether participants read it"
+    )
+    sharing_reason: Mapped[str] = mapped_column(
+        sa.Text, comment="why it was kept to the secretariat, as its author was told"
+    )
+
+
+class Comment(_Written, Base):
+    """Something said about a passage. Its words are never changed; an author may withdraw them."""
+
+    __tablename__ = "letter_comment"
+
+    answers: Mapped[str | None] = mapped_column(
+        Id, sa.ForeignKey("letter_comment.id"), comment="the comment it answers; null: it begins a thread"
+    )
+    quote: Mapped[str] = mapped_column(sa.Text, comment="the words of the passage it is about; empty: all")
+    text: Mapped[str] = mapped_column(sa.Text)
+    withdrawn_at: Mapped[datetime | None] = mapped_column(Instant)
+    state: Mapped[ThreadState] = mapped_column(
+        choice(ThreadState, "thread_state"), comment="of the thread, where it begins one"
+    )
+    settled_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="when it was last resolved or reopened"
+    )
+    settled_by_name: Mapped[str] = mapped_column(sa.Text, comment="by whom; for staff")
+
+    __table_args__ = (sa.Index("ix_letter_comment_letter_id", "letter_id"),)
+
+
+class Proposal(_Written, Base):
+    """Other wording for a passage of a revision, and what staff decided. The change never changes."""
+
+    __tablename__ = "letter_proposal"
+
+    change: Mapped[Any] = mapped_column(Json, comment="portal.drafting.wording.Change")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="why, in the words of who proposes")
+    source: Mapped[str] = mapped_column(sa.Text, comment="the file it was read from; empty: a page")
+    state: Mapped[ProposalState] = mapped_column(choice(ProposalState, "proposal_state"))
+    decided_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="accepted, adapted, declined or withdrawn at"
+    )
+    decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    decided_by_name: Mapped[str] = mapped_column(sa.Text, comment="for staff")
+    answer: Mapped[str] = mapped_column(sa.Text, comment="staff's reason, as the proposer is told")
+    taken: Mapped[str | None] = mapped_column(
+        sa.Text, comment="the passage as it then stood in the working copy"
+    )
+
+    __table_args__ = (sa.Index("ix_letter_proposal_letter_id", "letter_id"),)
+
+
+class WordingDecision(StrEnum):
+    """What counsel decided on words that could touch competition law."""
+
+    cleared = "cleared"
+    refused = "refused"
+
+
+class WordingHold(Base):
+    """Words that wait for counsel, or what counsel decided on them."""
+
+    __tablename__ = "wording_hold"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True)
+    kind: Mapped[str] = mapped_column(sa.String(20), comment="what has the words: letter, comment, proposal")
+    thing_id: Mapped[str] = mapped_column(Id, comment="the id of that letter, comment or proposal")
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
+    digest: Mapped[str] = mapped_column(Digest, comment="of the text as UTF-8: another text is asked anew")
+    text: Mapped[str] = mapped_column(sa.Text)
+    language: Mapped[str] = mapped_column(sa.String(35), comment="BCP 47 tag")
+    findings: Mapped[Any] = mapped_column(Json, comment="list of start, end (characters), concerns")
+    asked_at: Mapped[datetime] = mapped_column(Instant)
+    asked_by: Mapped[str | None] = mapped_column(
+        Id, sa.ForeignKey("person.id"), comment="who wrote the words"
+    )
+    asked_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name as it was then")
+    decision: Mapped[WordingDecision | None] = mapped_column(
+        choice(WordingDecision, "wording_decision"), comment="null: it waits"
+    )
+    decided_at: Mapped[datetime | None] = mapped_column(Instant)
+    decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    decided_by_name: Mapped[str | None] = mapped_column(sa.Text, comment="counsel's name at that time")
+    reason: Mapped[str | None] = mapped_column(sa.Text, comment="at most 2,000 characters")
+
+    __table_args__ = (sa.UniqueConstraint("kind", "thing_id", "digest"),)
+
+
+class ClauseVersion(Base):
+    """A clause of the association's own as it was written once; a change is a new version."""
+
+    __tablename__ = "clause_version"
+
+    clause_id: Mapped[str] = mapped_column(sa.String(60), primary_key=True, comment="as clauses are named")
+    number: Mapped[int] = mapped_column(
+        primary_key=True, autoincrement=False, comment="1, 2, 3 … of the clause"
+    )
+    digest: Mapped[str] = mapped_column(Digest, comment="of its words and of what they plead")
+    clause: Mapped[Any] = mapped_column(Json, comment="everything the clause says and says about itself")
+    note: Mapped[str] = mapped_column(sa.Text, comment="what is new and why, for whoever looks later")
+    written_at: Mapped[datetime] = mapped_column(Instant)
+    written_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    written_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name as it was then")
+
+
+class ClauseRelease(Base):
+    """Counsel's decision about exact words of a clause; the newest one of each text stands."""
+
+    __tablename__ = "clause_release"
+
+    clause_id: Mapped[str] = mapped_column(sa.String(60), primary_key=True, comment="shipped or own")
+    digest: Mapped[str] = mapped_column(Digest, primary_key=True, comment="the words it is about, no others")
+    number: Mapped[int] = mapped_column(
+        primary_key=True, autoincrement=False, comment="1, 2, 3 … about these words"
+    )
+    kind: Mapped[ReleaseKind] = mapped_column(choice(ReleaseKind, "clause_release_kind"))
+    reason: Mapped[str] = mapped_column(sa.Text)
+    decided_at: Mapped[datetime] = mapped_column(Instant)
+    decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    decided_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name as it was then")
+
+
+append_only(ClauseVersion.__table__)
+append_only(ClauseRelease.__table__)
+append_only(Revision.__table__)
+append_only(Reading.__table__)

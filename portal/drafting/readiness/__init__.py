@@ -1,0 +1,1 @@
+"""Is the text ready for a vote."""

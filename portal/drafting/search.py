@@ -1,0 +1,65 @@
+"""What letters are called, over all campaigns. Reads only."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission, require
+from portal.drafting.models import Letter, Revision
+
+
+@dataclass(frozen=True)
+class LetterTitle:
+    """What a letter is called in a list over campaigns, by language; ``revision`` 0: none is published."""
+
+    id: str
+    campaign_id: str
+    number: int
+    title: Mapping[str, str]
+    revision: int
+    abandoned: bool
+
+
+def titles(session: Session, act: Act) -> tuple[LetterTitle, ...]:
+    """The letters of all campaigns that `letters_of` would give, newest first, in two statements.
+
+    The texts of revisions stay in the database; there may be hundreds, each of many pages.
+    """
+    require(act, Permission.letter_read)
+    newest = (
+        sa.select(Revision.letter_id, sa.func.max(Revision.number).label("number"))
+        .group_by(Revision.letter_id)
+        .subquery()
+    )
+    subject = db.json_field(Revision.document, "subject")
+    query = (
+        sa.select(
+            Letter.id,
+            Letter.campaign_id,
+            Letter.number,
+            Letter.abandoned_at,
+            Letter.brief,
+            Revision.number,
+            subject,
+        )
+        .outerjoin(newest, newest.c.letter_id == Letter.id)
+        .outerjoin(Revision, sa.and_(Revision.letter_id == Letter.id, Revision.number == newest.c.number))
+        .order_by(Letter.id.desc())
+    )
+    if not act.is_staff:
+        joined = campaigns.joined_campaigns(session, act.member_id or "")
+        query = query.where(Letter.campaign_id.in_(joined), Revision.number.is_not(None))
+    return tuple(
+        LetterTitle(
+            letter_id, campaign_id, number, json.loads(text) if text else brief["title"], revision or 0,
+            abandoned_at is not None,
+        )
+        for letter_id, campaign_id, number, abandoned_at, brief, revision, text in session.execute(query)
+    )  # fmt: skip

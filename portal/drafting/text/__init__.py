@@ -1,0 +1,1 @@
+"""Document model, diff, merge, redline; no I/O."""

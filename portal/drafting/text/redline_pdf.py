@@ -1,0 +1,243 @@
+"""The redline on paper: what was added underlined, what was removed struck through, every language. Pure.
+
+Set in the letter's faces, and a function of what is given alone: same input, same bytes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from typing import Any, Final
+
+from portal.core.i18n.dates import Style, write_instant
+from portal.core.i18n.messages import Sentence, say, text_in
+from portal.drafting.text.redline import Change, Line, Piece
+from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, Sheet, sans, serif
+from portal.lib.pdf.metadata import About, Node
+from portal.lib.pdf.pagination import Block, Frame, NewPage, Text, draw, paginate
+from portal.lib.pdf.text import line_breaks
+from portal.lib.pdf.text.font_fallback import Family, clusters, total_width, unprintable
+
+SIZE: Final = 10.5
+WIDTH: Final = 43 * SIZE
+PAGE: Final = (595.276, 841.89)
+LEFT: Final = (PAGE[0] - WIDTH) / 2
+FRAME: Final = Frame(left=LEFT, right=LEFT + WIDTH, bottom=74, top=PAGE[1] - 80, first_top=PAGE[1] - 66)
+INK: Final[Colour] = (0.10, 0.17, 0.30)
+COLOURS: Final[Mapping[Change, Colour]] = {
+    Change.added: (0.04, 0.30, 0.17),
+    Change.removed: (0.62, 0.0, 0.02),
+}
+RULES: Final[Mapping[Change, float]] = {Change.added: -0.16, Change.removed: 0.27}
+"""Where the rule of a piece runs, in parts of the type size above the baseline."""
+REHEARSAL: Final = "予行 / REHEARSAL"
+GETA: Final = "〓"
+"""Printers' sign for a character that they do not have."""
+
+
+@dataclass(frozen=True)
+class Edition:
+    """One of the two revisions; its time in UTC."""
+
+    number: int
+    digest: str
+    published_at: datetime
+
+
+@dataclass(frozen=True)
+class Printed:
+    """What is printed.
+
+    ``notes`` (number, text) are those of the revisions behind the old one. ``style`` is the reader's way of
+    writing times; its language is that of the words around the letter's text.
+    """
+
+    association: Mapping[str, str]
+    subject: Mapping[str, str]
+    old: Edition
+    new: Edition
+    notes: Sequence[tuple[int, str]]
+    lines: Mapping[str, Sequence[Line]]
+    style: Style
+    rehearsal: bool = False
+
+    def says(self, sentence: Sentence) -> str:
+        return sentence.render(self.style.language)
+
+    @property
+    def title(self) -> str:
+        return self.says(
+            say("From revision %(old)s to revision %(new)s", old=self.old.number, new=self.new.number)
+        )
+
+
+def redline_pdf(printed: Printed) -> bytes:
+    """The redline as a tagged PDF; a character that no typeface here has is printed as 〓."""
+    about = About(
+        title=f"{REHEARSAL} {printed.title}" if printed.rehearsal else printed.title,
+        author=str(text_in(printed.association, printed.style.language)),
+        language=printed.style.language,
+        made_at=printed.new.published_at,
+        subject=str(text_in(printed.subject, printed.style.language)),
+    )
+    sheet = Sheet(about, PAGE)
+    draw(sheet, paginate(_blocks(printed), FRAME), FRAME, _Furniture(printed))
+    return sheet.finish()
+
+
+def _blocks(printed: Printed) -> Iterator[Block | NewPage]:
+    language = printed.style.language
+    yield small(text_in(printed.association, language), language, colour=GREY, after=10)
+    bold = serif(language, bold=True)
+    yield Text(printed.title, bold, 16, 23, tag="H1", colour=INK, after=4, keep=True)
+    yield small(text_in(printed.subject, language), language, size=SIZE, colour=BLACK, after=8)
+    for one in (printed.old, printed.new):
+        at = " ".join(write_instant(one.published_at, printed.style))
+        what = say("Revision %(n)s", n=one.number)
+        yield small(f"{printed.says(what)}   {at}   {one.digest}", language)
+    for number, note in printed.notes:
+        what = say("What changed and why, in revision %(n)s:", n=number)
+        yield small(f"{printed.says(what)} {note}", language, size=9, colour=BLACK, before=5)
+    legend = say("New words are underlined, words that are gone are struck through.")
+    yield small(printed.says(legend), language, before=5, after=12)
+    for number, (code, lines) in enumerate(printed.lines.items()):
+        if number:
+            yield NewPage()
+        for line in lines:
+            yield from passage(line, code, language)
+
+
+def passage(line: Line, code: str, language: str) -> Iterator[Block]:
+    """A line in the letter's language *code*; where it moved is said above it in the reader's *language*."""
+    heads = line.kind in {"subject", "heading"}
+    if line.told is not None:
+        said = line.told.render(language)
+        yield small(said, language, colour=INK, keep=True, before=10 if heads else 2, after=1)
+    pieces = [replace(piece, text=printable(piece.text, code)) for piece in line.shown]
+    size = 13.0 if line.kind == "subject" else 11.5 if heads else SIZE
+    yield Marked(
+        pieces,
+        serif(code, bold=heads),
+        size,
+        size * (1.66 if code == "ja" else 1.43),
+        tag={"subject": "H2", "heading": "H3"}.get(line.kind, "P"),
+        before=11.0 if heads and line.told is None else 0.0,
+        after=5.0 if heads else 6.5,
+        keep=heads,
+        bar=line.other is not None,
+    )
+
+
+def small(text: str, language: str, **options: Any) -> Text:
+    """The portal's own words and other particulars, small."""
+    size = options.pop("size", 8.5)
+    given: dict[str, Any] = {"colour": GREY, "after": 2.0, **options}
+    return Text(printable(text, language), sans(language), size, size * 1.5, **given)
+
+
+def printable(text: str, language: str) -> str:
+    """*text* with 〓 for each character that no typeface here has."""
+    if not unprintable(text, "serif", language):
+        return text
+    return "".join(GETA if unprintable(one, "serif", language) else one for one in clusters(text))
+
+
+@dataclass
+class Marked:
+    """A passage whose pieces are underlined, struck through or neither; ``bar``: with a bar at its left.
+
+    Lengths in points. Lines are broken as if all of it were one text, so that both versions can be read.
+    """
+
+    pieces: Sequence[Piece]
+    style: Family
+    size: float
+    leading: float
+    tag: str = "P"
+    before: float = 0.0
+    after: float = 0.0
+    keep: bool = False
+    bar: bool = False
+    _lines: list[list[Piece]] = field(default_factory=list)
+    _node: Node | None = None
+
+    def measure(self, width: float) -> list[float]:
+        text = "".join(piece.text for piece in self.pieces)
+        self._lines = []
+        at = 0
+        for line in line_breaks.lines(text, self.style.width, width * 1000 / self.size):
+            end = at + len(line.rstrip(" \u3000\n"))
+            self._lines.append(list(_between(self.pieces, at, end)))
+            at += len(line)
+        return [self.leading] * len(self._lines)
+
+    def least(self) -> tuple[int, int]:
+        count = len(self._lines)
+        return (count, count) if count <= 3 else (2, 2)
+
+    def again(self, start: int) -> float:
+        del start
+        return 0.0
+
+    def foot(self, end: int) -> int:
+        return end
+
+    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+        if self._node is None:
+            self._node = sheet.tags.root.add(self.tag, language=self.style.language)
+        rules: list[tuple[float, float, float, Colour]] = []
+        with sheet.marked(self._node):
+            for number in range(start, end):
+                y = top - (number - start) * self.leading - (self.leading + self.size * 0.68) / 2
+                left = x
+                for piece in self._lines[number]:
+                    colour = COLOURS.get(piece.change, BLACK)
+                    runs = self._family(piece).runs(piece.text)
+                    sheet.text(left, y, runs, self.size, colour=colour)
+                    right = left + total_width(runs) * self.size / 1000
+                    if piece.change in RULES:
+                        rules.append((left, y + RULES[piece.change] * self.size, right, colour))
+                    left = right
+        for left, y, right, colour in rules:  # artifacts, which do not stand inside of text
+            sheet.rule(left, y, right, weight=0.7, colour=colour)
+        if self.bar:
+            low = top - (end - start) * self.leading
+            with sheet.artifact():
+                sheet.put(f"0.10 0.17 0.30 rg {x - 9:.2f} {low:.2f} 1.6 {top - low:.2f} re f")
+
+    def _family(self, piece: Piece) -> Family:
+        return serif(self.style.language, bold=True) if piece.emphasis else self.style
+
+
+def _between(pieces: Sequence[Piece], start: int, end: int) -> Iterator[Piece]:
+    """What of the pieces stands at characters *start* to *end* of the joined text."""
+    at = 0
+    for piece in pieces:
+        text = piece.text[max(start - at, 0) : max(end - at, 0)]
+        if text:
+            yield replace(piece, text=text)
+        at += len(piece.text)
+
+
+class _Furniture:
+    """What stands on every page: which revisions, the page's number, the rehearsal's stamp."""
+
+    def __init__(self, printed: Printed) -> None:
+        self._printed = printed
+
+    def __call__(self, sheet: Sheet, page: int, pages: int) -> None:
+        printed = self._printed
+        style = sans(printed.style.language)
+        with sheet.artifact("Pagination"):
+            if printed.rehearsal:
+                middle, alarm = PAGE[0] / 2, COLOURS[Change.removed]
+                sheet.words(
+                    middle, PAGE[1] - 32, REHEARSAL, 10, style=sans("ja"), align="centre", colour=alarm
+                )
+            if page > 1:
+                sheet.words(FRAME.left, PAGE[1] - 52, printed.title, 8.5, style=style, colour=GREY)
+            foot = printed.says(say("Page %(page)s of %(pages)s", page=page, pages=pages))
+            sheet.words(FRAME.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
+        if page > 1:
+            sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIR)

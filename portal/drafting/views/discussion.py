@@ -1,0 +1,289 @@
+"""All comments and proposals of a letter, what is done with them, and who may write to whom."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+from flask import flash, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from wtforms import BooleanField, HiddenField, RadioField, TextAreaField
+from wtforms.validators import DataRequired, Length, Optional
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Permission
+from portal.core.errors import Invalid, NotFound
+from portal.core.i18n.messages import Sentence, say, text_in
+from portal.drafting import service
+from portal.drafting.discussion import comments, policy, proposals
+from portal.drafting.discussion.comments import ThreadView
+from portal.drafting.discussion.policy import MAX_WORDS
+from portal.drafting.discussion.proposals import PassageChanged, ProposalView
+from portal.drafting.service import RevisionView
+from portal.drafting.text.document import MAX_TEXT
+from portal.drafting.views.base import bp
+from portal.drafting.visibility import Audience, SharedWhen
+from portal.web.access import Form, current_act, language, local_path, route
+from portal.web.components.table_view import listing
+from portal.web.components.tables import Choice, Column, Spec, arranged
+from portal.web.responses import done
+
+Said = ThreadView | ProposalView
+
+_STATES: Final[dict[str, tuple[Sentence, Callable[[Said], bool]]]] = {
+    "open": (say("Open"), lambda one: one.is_open),
+    "share": (say("Waits to be let through"), lambda one: one.is_waiting),
+    "counsel": (say("Waits for counsel"), lambda one: one.is_held),
+    "done": (say("Done"), lambda one: not one.is_open),
+}
+
+
+@route(bp, "/drafts/<letter_id>/comments", Permission.comment_read)
+def discussion(letter_id: str) -> ResponseReturnValue:
+    """The letter's comments and proposals, in the order of its latest text."""
+    act = current_act()
+    letter = db.read(service.letter, act, letter_id=letter_id)
+    if letter.latest is None:
+        raise NotFound
+    revision = db.read(service.revision, act, revision_id=letter.latest.id)
+    said: list[Said] = [
+        *db.read(comments.threads, act, revision_id=revision.id),
+        *db.read(proposals.proposals, act, revision_id=revision.id),
+    ]
+    places = _order(revision)
+    said.sort(key=lambda one: (not one.is_open, places.get(one.place or ("?", ""), len(places))))
+    table = listing(_spec(revision, said))
+    shown = arranged(table.spec, table.wanted, _chosen(said, table.wanted.chosen), {"place": lambda _one: 0})
+    return render_template(
+        "drafting/discussion.html", letter=letter, revision=revision, said=shown.rows, table=table.of(shown),
+        some=bool(said), address=request.full_path.rstrip("?"), headings=_headings(revision),
+        how=db.read(policy.rules, act, campaign_id=letter.campaign_id),
+    )  # fmt: skip
+
+
+def _order(revision: RevisionView) -> dict[tuple[str, str], int]:
+    """The places of a text, in the order of reading."""
+    places = [("", "")]
+    for section in revision.document.sections[revision.document.languages[0]]:
+        places += [(section.id, ""), *((section.id, block.id) for block in section.blocks)]
+    return {place: number for number, place in enumerate(places)}
+
+
+def _headings(revision: RevisionView) -> dict[str, str]:
+    """The headings of the sections by id, in the reader's language where the letter has it."""
+    shown = revision.document.languages
+    code = language() if language() in shown else shown[0]
+    return {one.id: one.heading for one in revision.document.sections[code]}
+
+
+def _spec(revision: RevisionView, said: Sequence[Said]) -> Spec:
+    """The filters: how it stands, whose it is (for staff), in which section."""
+    members = {
+        author.member_id: text_in(author.member or {}, language())
+        for one in said
+        for author in one.authors
+        if author.member_id and current_act().is_staff
+    }
+    by_name = tuple(sorted(members.items(), key=lambda one: one[1]))
+    return Spec(
+        columns=(Column("place", say("Passage")),),
+        sort="place",
+        choices=(
+            Choice("state", _l("State"), tuple((key, words) for key, (words, _is) in _STATES.items())),
+            *((Choice("member", _l("Member"), by_name),) if by_name else ()),
+            Choice("section", _l("Section"), tuple(_headings(revision).items())),
+        ),
+        size=30,
+    )
+
+
+def _chosen(said: Sequence[Said], chosen: Any) -> list[Said]:
+    """Those that the filters ask for."""
+    return [
+        one
+        for one in said
+        if ("state" not in chosen or _STATES[chosen["state"]][1](one))
+        and ("member" not in chosen or chosen["member"] in {author.member_id for author in one.authors})
+        and ("section" not in chosen or (one.place is not None and one.place[0] == chosen["section"]))
+    ]
+
+
+# --- what is done with them -----------------------------------------------------------------------
+
+
+def _back(sentence: Sentence) -> ResponseReturnValue:
+    """To the page whose button it was, with its filters."""
+    flash(sentence.render(language()), "done")
+    return redirect(local_path(request.form.get("back")) or url_for("desk.home"), 303)
+
+
+@route(bp, "/comments/<comment_id>/answer", Permission.comment_write, methods=("POST",))
+def answer(comment_id: str) -> ResponseReturnValue:
+    """Answer a comment."""
+    audience = Audience.participants if request.form.get("audience") == "participants" else Audience.staff
+    text = request.form.get("text", "")
+    db.run(comments.answer, current_act(), comment_id=comment_id, text=text, audience=audience)
+    return _back(say("Your answer stands with the comment."))
+
+
+@route(bp, "/comments/<comment_id>/resolve", Permission.comment_write, methods=("POST",))
+def resolve(comment_id: str) -> ResponseReturnValue:
+    """Nothing is left to do about a thread."""
+    db.run(comments.resolve, current_act(), comment_id=comment_id)
+    return _back(say("Marked as done. Whoever has more to say can open it again."))
+
+
+@route(bp, "/comments/<comment_id>/reopen", Permission.comment_write, methods=("POST",))
+def reopen(comment_id: str) -> ResponseReturnValue:
+    """Something is to be done about a thread again."""
+    db.run(comments.reopen, current_act(), comment_id=comment_id)
+    return _back(say("The comment is open again."))
+
+
+@route(bp, "/comments/<comment_id>/withdraw", Permission.comment_write, methods=("POST",))
+def withdraw_comment(comment_id: str) -> ResponseReturnValue:
+    """Take an own comment back."""
+    db.run(comments.withdraw, current_act(), comment_id=comment_id)
+    return _back(say("Your comment is withdrawn."))
+
+
+@route(bp, "/comments/<comment_id>/moderate", Permission.comment_moderate, methods=("POST",))
+def moderate_comment(comment_id: str) -> ResponseReturnValue:
+    """Let members read a comment, or keep it to the secretariat."""
+    let, reason = "let" in request.form, request.form.get("reason", "")
+    db.run(comments.moderate, current_act(), comment_id=comment_id, let=let, reason=reason)
+    return _back(_moderated(let=let))
+
+
+@route(bp, "/proposals/<proposal_id>/moderate", Permission.comment_moderate, methods=("POST",))
+def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
+    """Let members read a proposal, or keep it to the secretariat."""
+    let, reason = "let" in request.form, request.form.get("reason", "")
+    db.run(proposals.moderate, current_act(), proposal_id=proposal_id, let=let, reason=reason)
+    return _back(_moderated(let=let))
+
+
+def _moderated(*, let: bool) -> Sentence:
+    if let:
+        return say("All members that take part can read it now.")
+    return say("Only the secretariat reads it; whoever wrote it is told why.")
+
+
+@route(bp, "/proposals/<proposal_id>/withdraw", Permission.comment_write, methods=("POST",))
+def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
+    """Take an own proposal back."""
+    db.run(proposals.withdraw, current_act(), proposal_id=proposal_id)
+    return _back(say("Your proposal is withdrawn."))
+
+
+@route(bp, "/proposals/<proposal_id>/decline", Permission.proposal_decide, methods=("POST",))
+def decline(proposal_id: str) -> ResponseReturnValue:
+    """Leave the text as it is."""
+    db.run(proposals.decline, current_act(), proposal_id=proposal_id, reason=request.form.get("reason", ""))
+    return _back(say("Declined. Whoever proposed it is told why."))
+
+
+@route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
+def accept(proposal_id: str) -> ResponseReturnValue:
+    """Take the wording as it is proposed; where the passage moved on, both texts are shown."""
+    try:
+        db.run(proposals.accept, current_act(), proposal_id=proposal_id)
+    except PassageChanged as error:
+        return _adapting(proposal_id, clash=error)
+    return _back(_TAKEN)
+
+
+_TAKEN: Final = say("The wording stands in the working copy. Look whether the other languages need it too.")
+
+
+class AdaptForm(Form):
+    """Other words than those proposed."""
+
+    text = TextAreaField(
+        _l("The wording to accept"),
+        validators=[DataRequired(_l("Write the wording to accept.")), Length(max=MAX_TEXT)],
+    )
+    reason = TextAreaField(_l("What the proposer is told"), validators=[Optional(), Length(max=MAX_WORDS)])
+    instead_of = HiddenField()
+    back = HiddenField()
+
+
+@route(bp, "/proposals/<proposal_id>/adapt", Permission.proposal_decide, methods=("GET", "POST"))
+def adapt(proposal_id: str) -> ResponseReturnValue:
+    """Take other words than those proposed."""
+    form = AdaptForm()
+    if not form.validate_on_submit():
+        return _adapting(proposal_id, form=form if form.is_submitted() else None)
+    try:
+        db.run(
+            proposals.adapt, current_act(), proposal_id=proposal_id, text=" ".join(form.text.data.split()),
+            instead_of=form.instead_of.data or "", reason=form.reason.data or "",
+        )  # fmt: skip
+    except PassageChanged as error:
+        return _adapting(proposal_id, form=form, clash=error)
+    except Invalid as error:
+        return _adapting(proposal_id, form=form, problems=error.problems)
+    return _back(_TAKEN)
+
+
+def _adapting(
+    proposal_id: str,
+    *,
+    form: AdaptForm | None = None,
+    clash: PassageChanged | None = None,
+    problems: tuple[Any, ...] = (),
+) -> ResponseReturnValue:
+    """The page where staff put their own words in the place of the passage as it stands now."""
+    view, now = db.read(proposals.now, current_act(), proposal_id=proposal_id)
+    shown = form or AdaptForm(None, text=view.after)
+    shown.back.data = local_path(request.values.get("back")) or ""
+    shown.instead_of.data = now or ""  # the next try knows the words that are on this page
+    revision = db.read(service.revision, current_act(), revision_id=view.revision_id)
+    letter = db.read(service.letter, current_act(), letter_id=revision.letter_id)
+    page = render_template(
+        "drafting/adapt.html",
+        proposal=view,
+        now=now,
+        form=shown,
+        clash=clash,
+        problems=problems,
+        letter=letter,
+    )
+    return page, 409 if clash else 422 if problems or shown.errors else 200
+
+
+# --- who may write to whom ------------------------------------------------------------------------
+
+
+class RulesForm(Form):
+    """How the participants of a campaign discuss its drafts."""
+
+    shared = RadioField(
+        _l("What members write for all members"),
+        choices=[
+            (SharedWhen.nobody.value, _l("They cannot: only the secretariat reads what members write")),
+            (SharedWhen.moderated.value, _l("Others read it once the secretariat has let it through")),
+            (SharedWhen.at_once.value, _l("Others read it at once")),
+        ],
+    )
+    named = BooleanField(_l("Members are told which company wrote it"))
+
+
+@route(bp, "/campaigns/<campaign_id>/discussion", Permission.comment_moderate, methods=("GET", "POST"))
+def rules(campaign_id: str) -> ResponseReturnValue:
+    """Say whether members may write to each other about the drafts of a campaign."""
+    act = current_act()
+    campaign = db.read(campaigns.get, act, campaign_id)
+    how = db.read(policy.rules, act, campaign_id=campaign_id)
+    form = RulesForm(shared=how.shared.value, named=how.named)
+    if form.validate_on_submit():
+        shared = SharedWhen(form.shared.data)
+        db.run(policy.set_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data)
+        return done(
+            say("Saved. It holds from now on, also for what was written before."),
+            ".letters",
+            campaign_id=campaign_id,
+        )
+    return render_template("drafting/rules.html", campaign=campaign, form=form), 422 if form.errors else 200

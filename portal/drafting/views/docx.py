@@ -1,0 +1,209 @@
+"""A revision as a Word file, and a Word file that comes back: looked at first, then taken."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Any, Final
+
+from flask import Response, current_app, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from wtforms import FileField, HiddenField
+from wtforms.validators import Length, Regexp
+
+from portal import db
+from portal.core.actor import Act, Permission
+from portal.core.errors import Invalid, NotFound, Problem
+from portal.core.i18n.messages import say
+from portal.drafting import service
+from portal.drafting.discussion import policy
+from portal.drafting.discussion.passages import passage
+from portal.drafting.discussion.policy import Rules
+from portal.drafting.docx import importer, package, reader, writer
+from portal.drafting.docx.accepted_text import Found
+from portal.drafting.docx.reader import Reading
+from portal.drafting.docx.staging import Waiting
+from portal.drafting.docx.writer import MIMETYPE, About
+from portal.drafting.service import RevisionView
+from portal.drafting.text.edits import ChangeKind
+from portal.drafting.text.redline import Change as Kind
+from portal.drafting.text.redline import Piece
+from portal.drafting.views.base import bp
+from portal.drafting.views.passage import Heard
+from portal.drafting.visibility import Audience
+from portal.lib.storage.store import FileStore
+from portal.web.access import Form, current_act, name_sent, route
+from portal.web.responses import as_file, done
+
+AROUND: Final = 70
+"""Characters of the passage that are shown on each side of a change."""
+
+
+class WordForm(Form):
+    """The file that comes back."""
+
+    file = FileField(_l("The Word file (.docx)"), render_kw={"accept": ".docx", "required": True})
+
+
+class TakeForm(Heard):
+    """What is taken of the file that was shown: its digest, without "sha256:", and its name."""
+
+    file = HiddenField(validators=[Regexp(r"[0-9a-f]{64}\Z")])
+    name = HiddenField(validators=[Length(max=200)])
+
+
+@dataclass(frozen=True)
+class Shown:
+    """A change as the page shows it, with a little of its passage around it."""
+
+    found: Found
+    heading: str
+    pieces: tuple[Piece, ...]
+    behind: str
+
+
+# --- out ------------------------------------------------------------------------------------------
+
+
+@route(bp, "/revisions/<revision_id>.docx", Permission.revision_read)
+def word_file(revision_id: str) -> ResponseReturnValue:
+    """The revision to be edited in Word."""
+    act = current_act()
+    revision = db.read(service.revision, act, revision_id=revision_id)
+    letter = db.read(service.letter, act, letter_id=revision.letter_id)
+    about = About(letter.number, revision.number, revision.published_at)
+    response = Response(writer.write(revision.document, about), mimetype=MIMETYPE)
+    subject = re.sub(r"[^\w ]+", "", revision.document.subject[revision.document.prevails])[:60].strip()
+    response.headers["Content-Disposition"] = as_file(f"{subject} ({revision.number}).docx")
+    return response
+
+
+# --- back -----------------------------------------------------------------------------------------
+
+
+@route(bp, "/revisions/<revision_id>/word", Permission.comment_write, methods=("GET", "POST"))
+def word(revision_id: str) -> ResponseReturnValue:
+    """Choose a file; then see what is in it. Nothing is proposed before that is confirmed."""
+    act, form = current_act(), WordForm()
+    revision = db.read(service.revision, act, revision_id=revision_id)
+    given = request.files.get("file")
+    if form.validate_on_submit():
+        data = given.read(package.MAX_BYTES + 1) if given is not None else b""
+        try:
+            revision = _written_from(act, revision, data)
+            _read(revision, data)
+        except Invalid as error:
+            return _page(act, revision, form, error.problems), 422
+        name = name_sent(given)
+        digest = _files(act).put(data).removeprefix("sha256:")
+        return redirect(url_for(".word", revision_id=revision.id, file=digest, name=name), 303)
+    return _page(act, revision, form)
+
+
+def _page(act: Act, revision: RevisionView, form: WordForm, problems: tuple[Problem, ...] = ()) -> str:
+    """The form for a file or, where one was given, what is in it."""
+    letter = db.read(service.letter, act, letter_id=revision.letter_id)
+    file, reading = request.args.get("file", ""), None
+    if file and not problems:
+        try:
+            reading = _read(revision, _files(act).get(f"sha256:{file}"))
+        except NotFound:
+            problems = (Problem("file", say("The file is not here any more. Choose it again.")),)
+    take_form = TakeForm(None, file=file, name=request.args.get("name", "")).heard_by(_rules(act, revision))
+    return render_template(
+        "drafting/word.html", revision=revision, letter=letter, form=form, problems=problems,
+        reading=reading, take_form=take_form, changes=_shown(revision, reading) if reading else (),
+        headings={} if reading is None else {
+            (one.language, one.place): passage(revision.document, one.language, one.place).heading
+            for one in reading.comments
+        },
+    )  # fmt: skip
+
+
+@route(bp, "/revisions/<revision_id>/word/take", Permission.comment_write, methods=("POST",))
+def take_word(revision_id: str) -> ResponseReturnValue:
+    """Propose and comment what was chosen of the file; or throw the file away."""
+    act = current_act()
+    revision = db.read(service.revision, act, revision_id=revision_id)
+    form = TakeForm().heard_by(_rules(act, revision))
+    if not form.validate_on_submit():
+        return redirect(url_for(".word", revision_id=revision_id), 303)
+    digest = f"sha256:{form.file.data}"
+    if request.form.get("do") == "discard":
+        _files(act).remove(digest)
+        return done(
+            say("The file is thrown away; nothing was proposed."), ".revision", revision_id=revision_id
+        )
+    reading = _read(revision, _files(act).get(digest))
+    chosen = set(request.form.getlist("take"))
+    changes = [one for number, one in enumerate(reading.changes) if f"change-{number}" in chosen]
+    comments = [one for number, one in enumerate(reading.comments) if f"comment-{number}" in chosen]
+    db.run(
+        importer.take, act, revision_id=revision_id, changes=changes, comments=comments,
+        audience=Audience(form.audience.data), file_name=form.name.data,
+    )  # fmt: skip
+    _files(act).remove(digest)
+    told = say("Proposals made: %(n)s. Comments written: %(m)s.", n=len(changes), m=len(comments))
+    return done(told, ".discussion", letter_id=revision.letter_id)
+
+
+def _files(act: Act) -> FileStore:
+    """Where the member's files wait."""
+    return Waiting(current_app.extensions["rensho-passing"]).of(act)
+
+
+def _rules(act: Act, revision: RevisionView) -> Rules:
+    letter = db.read(service.letter, act, letter_id=revision.letter_id)
+    return db.read(policy.rules, act, campaign_id=letter.campaign_id)
+
+
+def _read(revision: RevisionView, data: bytes) -> Reading:
+    return reader.read(package.opened(data), revision.document, revision.number)
+
+
+def _written_from(act: Act, revision: RevisionView, data: bytes) -> RevisionView:
+    """The revision of the same letter that the file was written from; *revision* if it does not say."""
+    digest = reader.written_from(package.opened(data))
+    letter = db.read(service.letter, act, letter_id=revision.letter_id)
+    found = next((one.id for one in letter.revisions if one.digest == digest), revision.id)
+    return db.read(service.revision, act, revision_id=found)
+
+
+# --- what a change looks like ---------------------------------------------------------------------
+
+
+def _shown(revision: RevisionView, reading: Reading) -> tuple[Shown, ...]:
+    return tuple(_show(revision, one) for one in reading.changes)
+
+
+def _show(revision: RevisionView, found: Found) -> Shown:
+    change = found.change
+    there = passage(revision.document, found.language, change.place)
+    behind = ""
+    if change.kind is ChangeKind.insert:
+        pieces: tuple[Any, ...] = ((Kind.added, change.text),)
+    elif change.kind is ChangeKind.remove:
+        pieces = ((Kind.removed, there.source),)
+    elif change.kind is ChangeKind.move and change.behind is not None:
+        pieces = ((Kind.same, there.source),)
+        after = passage(revision.document, found.language, change.behind)
+        behind = after.source or after.heading
+    else:
+        before, rest = there.source[: change.start], there.source[change.end :]
+        pieces = (
+            (Kind.same, _last_words(before)),
+            (Kind.removed, there.source[change.start : change.end]),
+            (Kind.added, change.text),
+            (Kind.same, _last_words(rest[::-1])[::-1]),
+        )
+    return Shown(found, there.heading, tuple(Piece(*one) for one in pieces if one[1]), behind)
+
+
+def _last_words(text: str) -> str:
+    """The end of *text*, from the beginning of a word where words are apart."""
+    if len(text) <= AROUND:
+        return text
+    end = text[-AROUND:]
+    first, _, others = end.partition(" ")
+    return "…" + (others if others and len(first) < AROUND // 3 else end)

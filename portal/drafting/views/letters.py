@@ -1,0 +1,114 @@
+"""Pages of a letter: letters of a campaign, the shared draft, its revisions."""
+
+from __future__ import annotations
+
+from flask import render_template, request
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from wtforms import FileField, TextAreaField
+from wtforms.validators import Length, Optional
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Permission
+from portal.core.errors import Invalid
+from portal.core.i18n.messages import say
+from portal.drafting import service
+from portal.drafting.composition.brief import MAX_BYTES, read_toml
+from portal.drafting.composition.missing_exhibits import described
+from portal.drafting.discussion.proposal_queries import said_at
+from portal.drafting.service import languages_first
+from portal.drafting.views.base import bp
+from portal.drafting.wizard import examples
+from portal.web.access import Form, current_act, language, route
+from portal.web.responses import done
+
+
+class BriefForm(Form):
+    """The brief as a file or as text."""
+
+    file = FileField(_l("A brief as a file (brief.toml)"), validators=[Optional()])
+    text = TextAreaField(
+        _l("Or its text"), validators=[Optional(), Length(max=MAX_BYTES)], render_kw={"spellcheck": "false"}
+    )
+
+
+# --- letters --------------------------------------------------------------------------------------
+
+
+@route(bp, "/campaigns/<campaign_id>/letters", Permission.letter_read)
+def letters(campaign_id: str) -> ResponseReturnValue:
+    """The campaign's letters."""
+    act = current_act()
+    campaign = db.read(campaigns.get, act, campaign_id)
+    found = db.read(service.letters_of, act, campaign_id=campaign_id)
+    return render_template("drafting/letters.html", campaign=campaign, letters=found)
+
+
+@route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
+def new(campaign_id: str) -> ResponseReturnValue:
+    """Compose a letter from a brief."""
+    act = current_act()
+    campaign = db.read(campaigns.get, act, campaign_id)
+    form, problems = BriefForm(), ()
+    if form.validate_on_submit():
+        upload = request.files.get("file")
+        data = upload.read(MAX_BYTES + 1) if upload is not None and upload.filename else b""
+        try:
+            brief = read_toml(data or (form.text.data or "").encode(), "brief.toml")
+            letter = db.run(service.create_letter, act, campaign_id=campaign_id, brief=brief)
+        except Invalid as error:
+            problems = error.problems  # type: ignore[assignment]  # of another length
+        else:
+            return composed(letter)
+    elif request.method == "GET":
+        form.text.data = examples.example("brief.toml", act.at.date())
+    status = 422 if problems or form.errors else 200
+    return render_template("drafting/new.html", campaign=campaign, form=form, problems=problems), status
+
+
+def composed(letter: service.LetterView) -> ResponseReturnValue:
+    """On to the draft; first to the exhibits that it names, where their files are still missing."""
+    if db.read(described, current_act(), letter.campaign_id):
+        said = say("The draft is composed. It names exhibits whose files are still missing.")
+        return done(said, "evidence.several", campaign_id=letter.campaign_id, letter=letter.id)
+    said = say("The draft is composed. Read it, and change what you want.")
+    return done(said, "drafting.edit", letter_id=letter.id)
+
+
+@route(bp, "/drafts/<letter_id>", Permission.letter_read)
+def letter(letter_id: str) -> ResponseReturnValue:
+    """A letter: its revisions, and for staff the way to its working copy."""
+    act = current_act()
+    view = db.read(service.letter, act, letter_id=letter_id)
+    campaign = db.read(campaigns.get, act, view.campaign_id)
+    return render_template("drafting/letter.html", letter=view, campaign=campaign)
+
+
+# --- revisions ------------------------------------------------------------------------------------
+
+
+@route(bp, "/revisions/<revision_id>", Permission.revision_read)
+def revision(revision_id: str) -> ResponseReturnValue:
+    """Read a revision in its languages side by side."""
+    act = current_act()
+    view = db.read(service.revision, act, revision_id=revision_id)
+    letter_view = db.read(service.letter, act, letter_id=view.letter_id)
+    return render_template(
+        "drafting/revision.html",
+        revision=view,
+        letter=letter_view,
+        codes=languages_first(view.document.languages, language()),
+        read_at=db.read(service.has_read, act, revision_id=revision_id),
+        said=db.read(said_at, act, revision_id=revision_id),
+    )
+
+
+@route(bp, "/revisions/<revision_id>/read", Permission.reading_confirm, methods=("POST",))
+def read(revision_id: str) -> ResponseReturnValue:
+    """Say that it was read."""
+    act = current_act()
+    db.run(service.confirm_read, act, revision_id=revision_id)
+    view = db.read(service.revision, act, revision_id=revision_id)
+    here = db.read(service.letter, act, letter_id=view.letter_id).campaign_id
+    return done(say("Noted: you have read this revision."), "desk.campaign", campaign_id=here)

@@ -1,0 +1,177 @@
+"""The page of one passage: how it stands in every language, what was said about it, and forms to say more."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from flask import render_template, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from wtforms import RadioField, TextAreaField
+from wtforms.validators import DataRequired, Length, Optional
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.errors import Invalid
+from portal.core.i18n.messages import Sentence, say
+from portal.drafting import service
+from portal.drafting.discussion import comments, passages, policy, proposals
+from portal.drafting.discussion.policy import MAX_WORDS, Rules
+from portal.drafting.service import languages_first
+from portal.drafting.text import edits
+from portal.drafting.text.alignment import Place
+from portal.drafting.text.document import MAX_TEXT
+from portal.drafting.text.edits import Change, ChangeKind
+from portal.drafting.views.base import bp
+from portal.drafting.visibility import Audience, SharedWhen
+from portal.web.access import Form, current_act, language, route
+from portal.web.responses import done
+
+_ADDRESS = "/revisions/<revision_id>/passages/<section_id>/<block_id>"
+
+
+class Heard(Form):
+    """What has an audience; a member is asked for it only where it may write to others."""
+
+    audience = RadioField(_l("Who reads it"), default=Audience.staff.value)
+
+    def heard_by(self, how: Rules) -> Any:
+        """The same form with the audiences that the acting seat has in this campaign."""
+        is_staff = current_act().is_staff
+        everybody = _l("All members that take part")
+        if how.shared is SharedWhen.moderated and not is_staff:
+            everybody = _l("All members that take part, once the secretariat has looked at it")
+        self.audience.choices = [(Audience.staff.value, _l("Only the secretariat"))]
+        if is_staff or how.shared is not SharedWhen.nobody:
+            self.audience.choices.append((Audience.participants.value, everybody))
+        return self
+
+
+class CommentForm(Heard):
+    """A comment."""
+
+    text = TextAreaField(
+        _l("Your comment"), validators=[DataRequired(_l("Write your comment.")), Length(max=MAX_WORDS)]
+    )
+
+
+class ProposeForm(Heard):
+    """Other words for a passage in one language."""
+
+    kind = RadioField(
+        _l("What you propose"),
+        choices=[
+            (ChangeKind.reword.value, _l("Other words for this passage")),
+            (ChangeKind.insert.value, _l("A new paragraph after it")),
+            (ChangeKind.remove.value, _l("To leave it out")),
+        ],
+        default=ChangeKind.reword.value,
+    )
+    text = TextAreaField(_l("The wording"), validators=[Optional(), Length(max=MAX_TEXT)])
+    reason = TextAreaField(_l("Why"), validators=[Optional(), Length(max=MAX_WORDS)])
+
+    def change(self, place: Place, source: str) -> Change:
+        """The change of the passage at *place* that the form asks for; line ends are spaces."""
+        text, kind = " ".join((self.text.data or "").split()), ChangeKind(self.kind.data)
+        if kind is ChangeKind.reword:
+            return edits.reworded(place, source, text)
+        return Change(kind, place, text=text if kind is ChangeKind.insert else "")
+
+
+def place_of(section_id: str, block_id: str) -> Place:
+    """The place that an address names; see `discussing.path_of`."""
+    return section_id.strip("-"), block_id.strip("-")
+
+
+@route(bp, _ADDRESS, Permission.comment_read)
+def passage(revision_id: str, section_id: str, block_id: str) -> ResponseReturnValue:
+    """A passage with its comments and proposals."""
+    return _page(revision_id, place_of(section_id, block_id))
+
+
+@route(bp, f"{_ADDRESS}/comments", Permission.comment_write, methods=("POST",))
+def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnValue:
+    """Comment on the passage."""
+    act, place = current_act(), place_of(section_id, block_id)
+    revision = db.read(service.revision, act, revision_id=revision_id)
+    form, problems = CommentForm().heard_by(_rules(revision.letter_id)), ()
+    if form.validate_on_submit():
+        try:
+            made = db.run(
+                comments.comment, act, revision_id=revision_id, place=place, quote="", text=form.text.data,
+                language=languages_first(revision.document.languages, language())[0],
+                audience=Audience(form.audience.data),
+            )  # fmt: skip
+        except Invalid as error:
+            problems = error.problems  # type: ignore[assignment]  # of another length
+        else:
+            where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
+            return done(_thanks(is_held=made.is_held), ".passage", **where)
+    return _page(revision_id, place, comment_form=form, problems=problems)
+
+
+@route(bp, f"{_ADDRESS}/proposals/<code>", Permission.comment_write, methods=("POST",))
+def propose(revision_id: str, section_id: str, block_id: str, code: str) -> ResponseReturnValue:
+    """Propose other words for the passage in the language *code*."""
+    act, place = current_act(), place_of(section_id, block_id)
+    revision = db.read(service.revision, act, revision_id=revision_id)
+    source = passages.passage(revision.document, code, place).source
+    form, problems = ProposeForm(prefix=f"{code}-").heard_by(_rules(revision.letter_id)), ()
+    if form.validate_on_submit():
+        try:
+            (made,) = db.run(
+                proposals.propose, act, revision_id=revision_id, language=code,
+                changes=[form.change(place, source)], reason=form.reason.data or "",
+                audience=Audience(form.audience.data),
+            )  # fmt: skip
+        except Invalid as error:
+            problems = error.problems  # type: ignore[assignment]  # of another length
+        else:
+            where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
+            return done(_thanks(is_held=made.is_held), ".passage", **where)
+    return _page(revision_id, place, propose_forms={code: form}, problems=problems)
+
+
+def _thanks(*, is_held: bool) -> Sentence:
+    if is_held:
+        return say("Kept. The association’s counsel looks at it before other members can read it.")
+    return say("Kept. You see here what becomes of it.")
+
+
+def _rules(letter_id: str) -> Rules:
+    act = current_act()
+    letter = db.read(service.letter, act, letter_id=letter_id)
+    return db.read(policy.rules, act, campaign_id=letter.campaign_id)
+
+
+def _page(
+    revision_id: str,
+    place: Place,
+    *,
+    comment_form: CommentForm | None = None,
+    propose_forms: Mapping[str, ProposeForm] | None = None,
+    problems: tuple[Any, ...] = (),
+) -> ResponseReturnValue:
+    act = current_act()
+    revision = db.read(service.revision, act, revision_id=revision_id)
+    letter, how = db.read(service.letter, act, letter_id=revision.letter_id), _rules(revision.letter_id)
+    codes = languages_first(revision.document.languages, language())
+    texts = {code: passages.passage(revision.document, code, place) for code in codes}
+    forms = {
+        code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).heard_by(how) for code in codes
+    }
+    where: dict[str, Any] = {"section_id": place[0] or "-", "block_id": place[1] or "-"}
+    page = render_template(
+        "drafting/passage.html", revision=revision, letter=letter, how=how, codes=codes,
+        texts=texts, where=where, address=url_for(".passage", revision_id=revision_id, **where),
+        threads=[
+            one for one in db.read(comments.threads, act, revision_id=revision_id) if one.place == place
+        ],
+        proposals=[
+            one for one in db.read(proposals.proposals, act, revision_id=revision_id) if one.place == place
+        ],
+        comment_form=comment_form or CommentForm(None).heard_by(how),
+        propose_forms={**forms, **(propose_forms or {})}, wrong=tuple(propose_forms or ()), problems=problems,
+    )  # fmt: skip
+    return page, 422 if comment_form or propose_forms else 200

@@ -1,0 +1,278 @@
+"""Pages of the guided brief: its steps, each with what is asked, and the letter that they make."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from flask import Response, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Permission
+from portal.core.errors import Invalid, NotFound, Problem
+from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.i18n.salutations import listed
+from portal.core.parsing import number_of
+from portal.drafting import service
+from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.brief_parser import toml_of
+from portal.drafting.composition.composer import Composition
+from portal.drafting.forms.wizard import (
+    StartForm,
+    answers_of,
+    differing,
+    form_of,
+    is_answered_badly,
+    sent_rows,
+    tell,
+)
+from portal.drafting.views.base import bp
+from portal.drafting.views.letters import composed
+from portal.drafting.wizard import examples
+from portal.drafting.wizard import service as wizard
+from portal.drafting.wizard.fields import Group, changed_rows, concerned, put
+from portal.drafting.wizard.questions import LAWS, LISTS, answers, first_answers, questions
+from portal.drafting.wizard.service import Guided, StaleStep
+from portal.drafting.wizard.steps import ASKED, EXAMPLES, TITLES, Step, assembled, step_of
+from portal.web.access import current_act, language, route
+from portal.web.responses import as_file, done
+
+
+@route(bp, "/campaigns/<campaign_id>/brief", Permission.letter_create)
+def brief(campaign_id: str) -> ResponseReturnValue:
+    """The steps of the brief: what is done, what lacks."""
+    act = current_act()
+    campaign = db.read(campaigns.get, act, campaign_id)
+    view = db.read(wizard.guided, act, campaign_id=campaign_id)
+    letters = db.read(service.letters_of, act, campaign_id=campaign_id)
+    form = StartForm()
+    form.source.choices = [
+        ("", say("Nothing: empty pages").render(language())),
+        *(
+            (one.id, say("Letter %(n)s: %(title)s", n=one.number, title=_text(one.title)).render(language()))
+            for one in letters
+        ),
+        *((law, say("The example for: %(law)s", law=LAWS[law]).render(language())) for law in EXAMPLES),
+    ]
+    return render_template(
+        "drafting/brief.html", campaign=campaign, brief=view, form=form, steps=_steps(campaign_id, view)
+    )
+
+
+def _text(texts: Mapping[str, str]) -> str:
+    return str(text_in(texts, language()))
+
+
+def _steps(campaign_id: str, view: Guided) -> list[dict[str, Any]]:
+    """The steps as things to do; the last is to look at the letter."""
+    open_ = next((step for step in Step if not view.is_done(step)), None)
+    items = [
+        {
+            "title": TITLES[step].render(language()),
+            "state": "done" if view.is_done(step) else "now" if step is open_ else "later",
+            "text": _lacks(view, step) or ASKED[step].render(language()),
+            "href": url_for(
+                "drafting.brief_step",
+                campaign_id=campaign_id,
+                step=step.value,
+                lacks="yes" if step in view.parts and step in view.lacks else None,
+            ),
+            "action": (say("Change") if view.is_done(step) else say("Fill in")).render(language()),
+        }
+        for step in Step
+    ]
+    last = {
+        "title": say("Review and compose").render(language()),
+        "state": "now" if view.is_whole else "later",
+        "text": say("See the letter that these answers make.").render(language()),
+        "action": say("Look at the letter").render(language()),
+    }
+    if view.is_whole:
+        last["href"] = url_for("drafting.brief_look", campaign_id=campaign_id)
+    return [*items, last]
+
+
+def _lacks(view: Guided, step: Step) -> str:
+    """What a step that was begun still lacks, by the names of its fields."""
+    if step not in view.parts:
+        return ""
+    groups = _groups(view, step, view.parts[step])
+    lacking = [concerned(groups, one) for one in view.lacks.get(step, ())]
+    asked = (one for group in groups for one in group.questions)
+    labels = list(dict.fromkeys(one.label.render(language()) for one in asked if one in lacking))
+    if not labels:
+        return " ".join(one.sentence.render(language()) for one in view.lacks.get(step, ()))
+    return say("To complete or correct: %(what)s", what=listed(labels, language())).render(language())
+
+
+def _groups(view: Guided, step: Step, part: Mapping[str, Any]) -> tuple[Group, ...]:
+    return questions(step, part, view.known, view.languages, language())
+
+
+@route(bp, "/campaigns/<campaign_id>/brief/<step>", Permission.letter_create, methods=("GET", "POST"))
+def brief_step(campaign_id: str, step: str) -> ResponseReturnValue:
+    """One step: saved when it is left, complete or not."""
+    if step not in list(Step):
+        raise NotFound
+    here, act = Step(step), current_act()
+    view = db.read(wizard.guided, act, campaign_id=campaign_id)
+    if request.method == "GET":
+        return _page(campaign_id, view, here, view.parts.get(here))
+    groups = _groups(view, here, _sent(view, here))
+    form = form_of(groups, 0, language())
+    part = answers(here, groups, answers_of(form, groups))
+    if not form.validate_on_submit():
+        return _page(campaign_id, view, here, part, status=422)
+    part = _with_rows(here, part)
+    try:
+        db.run(
+            wizard.save_step,
+            act,
+            campaign_id=campaign_id,
+            step=here,
+            answers=part,
+            version=form.version.data or 0,
+        )
+    except StaleStep as error:
+        return _page(campaign_id, view, here, part, clash=error, status=409)
+    except Invalid as error:
+        return _page(campaign_id, view, here, part, problems=error.problems, status=422)
+    return _onwards(campaign_id, here, part)
+
+
+def _sent(view: Guided, step: Step) -> dict[str, Any]:
+    """The shape of the part that was sent: as many entries as its form has, whatever is saved by now."""
+    part: dict[str, Any] = {"jurisdictions": list(view.parts.get(step, {}).get("jurisdictions", ()))}
+    if step in LISTS:
+        put(part, LISTS[step][0], [{} for _ in range(sent_rows(LISTS[step][0]))])
+    return part
+
+
+def _with_rows(step: Step, part: dict[str, Any]) -> dict[str, Any]:
+    """The part after a button that adds an entry, takes one out or moves it up."""
+    for what in ("add", "remove", "up"):
+        path = request.form.get(what, "")
+        if path and step in LISTS and path.partition("[")[0] == LISTS[step][0]:
+            return changed_rows(part, what, LISTS[step][0] if what == "add" else path)
+    return part
+
+
+def _onwards(campaign_id: str, step: Step, part: Mapping[str, Any]) -> ResponseReturnValue:
+    """Where a saved step leads: to the next, to itself for more entries or what is wrong, or to the list."""
+    view = db.read(wizard.guided, current_act(), campaign_id=campaign_id)
+    again = any(request.form.get(what) for what in ("add", "remove", "up")) or by_itself()
+    if not again and is_answered_badly(_groups(view, step, part), view.lacks.get(step, ())):
+        return _page(campaign_id, view, step, part, status=422)
+    following = list(Step)[list(Step).index(step) + 1 :]
+    if again:
+        return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=step.value), 303)
+    if "list" in request.form or not following:
+        return redirect(url_for("drafting.brief", campaign_id=campaign_id), 303)
+    return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=following[0].value), 303)
+
+
+def by_itself() -> bool:
+    """Whether the page's script sent the form while somebody was writing."""
+    return request.headers.get("HX-Request") == "true"
+
+
+def _page(
+    campaign_id: str,
+    view: Guided,
+    step: Step,
+    part: Mapping[str, Any] | None,
+    *,
+    clash: StaleStep | None = None,
+    problems: tuple[Problem, ...] = (),
+    status: int = 200,
+) -> ResponseReturnValue:
+    saved = clash.theirs if clash else view.saved.get(step)
+    begun = part if part is not None else first_answers(step, view.known, view.languages)
+    groups = _groups(view, step, begun)
+    form = form_of(groups, saved.version if saved else 0, language())
+    # The next save replaces what is there now knowingly: after a clash both are on the page.
+    form.version.raw_data, form.version.data = None, saved.version if saved else 0
+    lacks = view.lacks.get(step, ()) if part is not None and not clash else ()
+    if "lacks" not in request.args:  # what is still to come is told to whoever came for it
+        lacks = tuple(one for one in lacks if is_answered_badly(groups, [one]))
+    left = tell(form, groups, lacks, language())
+    page = render_template(
+        "drafting/brief_step.html",
+        campaign=db.read(campaigns.get, current_act(), campaign_id),
+        brief=view, step=step, steps=list(Step), title=TITLES[step], asked=ASKED[step],
+        groups=groups, form=form, problems=(*problems, *left), saved=saved, rows=LISTS.get(step),
+        clash=clash, theirs=differing(groups, _groups(view, step, clash.theirs.answers)) if clash else (),
+        by_itself=by_itself(), whole=_steps(campaign_id, view),
+    )  # fmt: skip
+    return page, status
+
+
+@route(bp, "/campaigns/<campaign_id>/brief/file", Permission.letter_create)
+def brief_file(campaign_id: str) -> ResponseReturnValue:
+    """The answers as a file, complete or not, for another campaign or a rehearsal."""
+    view = db.read(wizard.guided, current_act(), campaign_id=campaign_id)
+    headers = {"Content-Disposition": as_file("brief.toml")}
+    return Response(toml_of(assembled(view.parts, view.known)), mimetype="application/toml", headers=headers)
+
+
+@route(bp, "/campaigns/<campaign_id>/brief/begin", Permission.letter_create, methods=("POST",))
+def brief_begin(campaign_id: str) -> ResponseReturnValue:
+    """Answer all steps as an earlier letter or an example does, or clear them."""
+    act, source = current_act(), request.form.get("source", "")
+    if source in EXAMPLES:
+        given: Mapping[str, Any] = read_toml(
+            examples.example(EXAMPLES[source], act.at.date()).encode()
+        ).as_json()
+    elif source:
+        letter = db.read(service.letter, act, letter_id=source)
+        if letter.campaign_id != campaign_id:
+            raise NotFound
+        given = letter.brief
+    else:
+        given = {}
+    version = number_of(request.form.get("version", ""))
+    db.run(
+        wizard.start_again,
+        act,
+        campaign_id=campaign_id,
+        brief=given,
+        version=version,
+    )
+    said: Sentence = (
+        say("The pages are filled in. Go through them and replace what is different.")
+        if given
+        else say("The pages are empty.")
+    )
+    return done(said, "drafting.brief", campaign_id=campaign_id)
+
+
+@route(bp, "/campaigns/<campaign_id>/brief/look", Permission.letter_create, methods=("GET", "POST"))
+def brief_look(campaign_id: str) -> ResponseReturnValue:
+    """The letter that the brief makes; the button makes it the campaign's next draft."""
+    act = current_act()
+    view = db.read(wizard.guided, act, campaign_id=campaign_id)
+    composition: Composition | None = None
+    problems: tuple[Problem, ...] = ()
+    try:
+        if request.method == "POST":
+            letter = db.run(
+                wizard.compose_letter,
+                act,
+                campaign_id=campaign_id,
+                version=number_of(request.form.get("version", "")),
+            )
+            return composed(letter)
+        composition = db.read(wizard.preview, act, campaign_id=campaign_id)
+    except Invalid as error:
+        problems = error.problems
+    page = render_template(
+        "drafting/brief_look.html",
+        campaign=db.read(campaigns.get, act, campaign_id),
+        brief=view,
+        composition=composition,
+        problems=[(problem, step_of(problem)) for problem in problems],
+        titles=TITLES,
+    )
+    return page, 422 if problems and request.method == "POST" else 200

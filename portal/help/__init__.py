@@ -1,0 +1,1 @@
+"""Help pages, glossary, printable guides."""

@@ -1,0 +1,1 @@
+"""Passkeys, TOTP, recovery codes."""

@@ -1,0 +1,1 @@
+"""Person records, passwords, account activity."""

@@ -1,0 +1,371 @@
+"""Companies' identity providers: which there are, whose people they let in, and what they say. Use cases.
+
+The client secret is kept encrypted under a key made from the installation's secret for this one purpose.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.config import Settings
+from portal.core.actor import Act, FactorKind, Permission, about_of, new_id, require
+from portal.core.encryption import Secrets, box
+from portal.core.errors import Conflict, Invalid, NotFound, Problem
+from portal.core.i18n.messages import Sentence, say
+from portal.identity import sessions
+from portal.identity.models import OidcIdentity, OidcProvider, Person, SignInSession
+from portal.identity.people.email_addresses import domain_key, domain_of
+from portal.identity.sso import discovery
+from portal.identity.sso.discovery import Client, Metadata
+from portal.identity.sso.errors import NotBelieved
+from portal.lib.http_client import Reach
+from portal.notifications import outbox
+
+
+@dataclass(frozen=True)
+class ProviderView:
+    """A provider, without its secret. ``max_age``: how long ago its person may have signed in there."""
+
+    id: str
+    member_id: str | None
+    name: str
+    issuer: str
+    client_id: str
+    domains: tuple[str, ...]
+    max_age: timedelta | None
+    created_at: datetime
+    disabled_at: datetime | None
+
+    @property
+    def host(self) -> str:
+        """The host that its people are sent to, for people."""
+        return discovery.host_of(self.issuer)
+
+
+@dataclass(frozen=True)
+class Setup:
+    """What of the installation's settings the sign-in through providers needs."""
+
+    base_url: str
+    secret_key: Secrets
+    reach: Reach
+
+    def redirect_uri(self, provider_id: str) -> str:
+        """Where this provider sends the browser back to: each its own, so that none answers for another."""
+        return f"{self.base_url}/oidc/{provider_id}/callback"
+
+
+def setup_of(settings: Settings) -> Setup:
+    """The same, from the settings. On one's own machine a provider may be there too, by plain http."""
+    reach = Reach(loopback=settings.local, private=settings.private_providers)
+    return Setup(settings.base_url, settings.secrets, reach)
+
+
+@dataclass(frozen=True)
+class Asked:
+    """What a provider said when asked, and what is wrong with it; ``keys`` is how many are usable."""
+
+    metadata: Metadata | None
+    keys: int
+    problems: tuple[Sentence, ...]
+
+
+def _view(row: OidcProvider) -> ProviderView:
+    return ProviderView(
+        row.id, row.member_id, row.name, row.issuer, row.client_id, tuple(row.domains),
+        None if row.max_age is None else timedelta(seconds=row.max_age), row.created_at, row.disabled_at,
+    )  # fmt: skip
+
+
+# --- managed by administrators --------------------------------------------------------------------
+
+
+def _checked(
+    *, name: str, client_id: str, domains: Sequence[str], max_age: timedelta | None
+) -> tuple[tuple[str, ...], list[Problem]]:
+    """The domains as they are kept, and what is wrong with all of it."""
+    problems = []
+    if not 0 < len(name.strip()) <= 200:
+        problems.append(Problem("name", say("Give a name of at most %(n)s characters.", n=200)))
+    if not 0 < len(client_id.strip()) <= 300:
+        problems.append(Problem("client_id", say("Give a client id of at most %(n)s characters.", n=300)))
+    keys = [(one, domain_key(one)) for one in domains]
+    for typed, key in keys:
+        if key is None:
+            problems.append(
+                Problem(
+                    "domains", say("“%(domain)s” is not a mail domain like company.example.", domain=typed)
+                )
+            )
+    if not domains:
+        problems.append(Problem("domains", say("Give at least one mail domain.")))
+    if max_age is not None and not timedelta(minutes=1) <= max_age <= timedelta(days=30):
+        problems.append(Problem("max_age", say("Give between 1 and 720 hours, or nothing.")))
+    return tuple(dict.fromkeys(key for _, key in keys if key)), problems
+
+
+def add_provider(
+    session: Session,
+    act: Act,
+    *,
+    member_id: str | None,
+    name: str,
+    issuer: str,
+    client_id: str,
+    secret: str,
+    domains: Sequence[str],
+    max_age: timedelta | None,
+    setup: Setup,
+) -> ProviderView:
+    """Let people of a member (None: of the association) sign in with their own company's accounts.
+
+    Raises `Invalid` with every problem, `Conflict` where this client is there already.
+    """
+    require(act, Permission.provider_manage, about=about_of("provider", member_id))
+    kept, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
+    issuer = issuer.strip()
+    problem = discovery.issuer_problem(issuer, loopback=setup.reach.loopback)
+    if problem is not None or len(issuer) > 500:
+        problems.append(Problem("issuer", problem or say("At most %(n)s characters.", n=500)))
+    if not secret or len(secret) > 1_000:
+        problems.append(
+            Problem("secret", say("Give the client secret that the provider gave to the portal."))
+        )
+    if problems:
+        raise Invalid(problems)
+    same = sa.select(OidcProvider.id).where(
+        OidcProvider.issuer == issuer, OidcProvider.client_id == client_id.strip(),
+        OidcProvider.member_id == member_id,
+    )  # fmt: skip
+    if session.scalar(same.limit(1)) is not None:
+        raise Conflict(say("This provider is there already, with the same client id."))
+    row = OidcProvider(
+        id=new_id(), member_id=member_id, name=name.strip(), issuer=issuer, client_id=client_id.strip(),
+        secret=box(setup.secret_key, "oidc").encrypt(secret.encode()), domains=list(kept),
+        max_age=None if max_age is None else int(max_age.total_seconds()), created_by=act.person_id,
+        created_at=act.at,
+    )  # fmt: skip
+    session.add(row)
+    session.flush()
+    log.append(session, act, "identity:provider:added", row.id, {"member": member_id})
+    return _view(row)
+
+
+def change_provider(
+    session: Session,
+    act: Act,
+    *,
+    provider_id: str,
+    name: str,
+    client_id: str,
+    secret: str,
+    domains: Sequence[str],
+    max_age: timedelta | None,
+    setup: Setup,
+) -> ProviderView:
+    """Change what is known of a provider; an empty *secret* leaves the one that is kept.
+
+    Its issuer stays: another issuer names other people, so it is another provider.
+    """
+    require(act, Permission.provider_manage, about=about_of(provider_id))
+    kept, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
+    if len(secret) > 1_000:
+        problems.append(Problem("secret", say("At most %(n)s characters.", n=1_000)))
+    if problems:
+        raise Invalid(problems)
+    row = db.lock(session, OidcProvider, provider_id)
+    row.name, row.client_id, row.domains = name.strip(), client_id.strip(), list(kept)
+    row.max_age = None if max_age is None else int(max_age.total_seconds())
+    if secret:
+        row.secret = box(setup.secret_key, "oidc").encrypt(secret.encode())
+    session.flush()
+    log.append(session, act, "identity:provider:changed", row.id, {"secret": bool(secret)})
+    return _view(row)
+
+
+def disable_provider(session: Session, act: Act, *, provider_id: str) -> int:
+    """Let nobody in through it any more. Sessions begun with it end, and their people are told; how many."""
+    require(act, Permission.provider_manage, about=about_of(provider_id))
+    row = db.lock(session, OidcProvider, provider_id)
+    if row.disabled_at is not None:
+        raise Conflict(say("This provider is not in use any more."))
+    row.disabled_at = act.at
+    session.flush()
+    ended = end_sessions_of(session, act, provider_id=provider_id)
+    log.append(session, act, "identity:provider:disabled", row.id, {"sessions": ended})
+    query = (
+        sa.select(Person).join(OidcIdentity, OidcIdentity.person_id == Person.id)
+        .where(OidcIdentity.provider_id == provider_id, Person.disabled_at.is_(None)).order_by(Person.id)
+    )  # fmt: skip
+    for person in session.scalars(query):
+        tell(session, act, person, "disabled", row, f"{row.id}:{act.at.isoformat()}:{person.id}")
+    return ended
+
+
+def enable_provider(session: Session, act: Act, *, provider_id: str) -> None:
+    """Let its people in again. What was linked is linked still."""
+    require(act, Permission.provider_manage, about=about_of(provider_id))
+    row = db.lock(session, OidcProvider, provider_id)
+    if row.disabled_at is None:
+        raise Conflict(say("This provider is in use already."))
+    row.disabled_at = None
+    session.flush()
+    log.append(session, act, "identity:provider:enabled", row.id, {})
+
+
+def providers(session: Session, act: Act, *, member_id: str | None) -> tuple[ProviderView, ...]:
+    """The providers of a member (None: of the association), the oldest first."""
+    require(act, Permission.provider_read)
+    query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
+    return tuple(_view(row) for row in session.scalars(query))
+
+
+def all_providers(session: Session, act: Act) -> tuple[ProviderView, ...]:
+    """Every provider, for the command line."""
+    require(act, Permission.provider_read)
+    return tuple(_view(row) for row in session.scalars(sa.select(OidcProvider).order_by(OidcProvider.id)))
+
+
+def provider(session: Session, act: Act, *, provider_id: str) -> ProviderView:
+    """One provider. Raises `NotFound`."""
+    require(act, Permission.provider_read)
+    row = session.get(OidcProvider, provider_id)
+    if row is None:
+        raise NotFound
+    return _view(row)
+
+
+def providers_of(session: Session, member_id: str) -> tuple[ProviderView, ...]:
+    """The providers of a member, for other rooms; the caller decides who may see it."""
+    query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
+    return tuple(_view(row) for row in session.scalars(query))
+
+
+def move_providers(session: Session, act: Act, *, member_id: str, into_id: str) -> None:
+    """Two entries of one member become one: its providers go over. What is signed in with them ends.
+
+    For `portal.dashboard.member_merge`, after its checks.
+    """
+    for view in providers_of(session, member_id):
+        row = db.lock(session, OidcProvider, view.id)
+        row.member_id = into_id
+        end_sessions_of(session, act, provider_id=row.id)
+        log.append(session, act, "identity:provider:moved", row.id, {"member": into_id})
+    session.flush()
+
+
+def ask_provider(act: Act, *, provider_id: str, setup: Setup) -> Asked:
+    """Ask a provider now what it says of itself, and for its keys. Runs its own transactions."""
+    view = db.read(provider, act, provider_id=provider_id)
+    try:
+        metadata, problems = discovery.ask(view.issuer, setup.reach, afresh=True)
+        if metadata is None:
+            return Asked(None, 0, problems)
+        document = discovery.keys_of(metadata, setup.reach)(True)
+    except NotBelieved as error:
+        return Asked(None, 0, (error.sentence,))
+    found = [discovery.usable_keys(document, one) for one in metadata.algorithms]
+    number = len({str(sorted(key.items(), key=str)) for keys in found for key in keys})
+    return Asked(metadata, number, () if number else (say("None of its keys can be used."),))
+
+
+# --- for the sign-in ------------------------------------------------------------------------------
+
+
+def tell(session: Session, act: Act, person: Person, what: str, row: OidcProvider, key: str) -> None:
+    """A mail to somebody whose company account was linked, unlinked or put out of use (for this room)."""
+    outbox.add(
+        session, act, key=f"oidc:{what}:{key}", to=person.email, language=person.language,
+        template=f"identity/company_{what}",
+        context={"name": person.name, "provider": row.name, "host": discovery.host_of(row.issuer),
+                 "at": act.at.isoformat()},
+    )  # fmt: skip
+
+
+def usable(session: Session, provider_id: str, *, lock: bool = False) -> OidcProvider:
+    """The provider's row while it is in use (for this room). Raises `NotFound`, `NotBelieved`."""
+    row = db.lock(session, OidcProvider, provider_id) if lock else session.get(OidcProvider, provider_id)
+    if row is None:
+        raise NotFound
+    if row.disabled_at is not None:
+        raise NotBelieved("provider-disabled")
+    return row
+
+
+def client_of(session: Session, _act: Act, *, provider_id: str, setup: Setup) -> Client:
+    """What the portal is to this provider. Raises `NotFound`, `NotBelieved`."""
+    row = usable(session, provider_id)
+    secret = box(setup.secret_key, "oidc").decrypt(row.secret).decode()
+    max_age = None if row.max_age is None else timedelta(seconds=row.max_age)
+    return Client(row.issuer, row.client_id, secret, setup.redirect_uri(provider_id), max_age)
+
+
+def in_use(session: Session, _act: Act, *, member_ids: Collection[str | None]) -> tuple[ProviderView, ...]:
+    """The providers in use of these members (None: of the association). The caller decides who sees them."""
+    rows = session.scalars(
+        sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
+    )
+    return tuple(_view(row) for row in rows if row.member_id in member_ids)
+
+
+def speaking_for(session: Session, _act: Act, *, address: str) -> tuple[ProviderView, ...]:
+    """The providers in use that speak for the domain of *address*, which may be a domain alone.
+
+    Whether there is one is told to anybody. It is a fact about a company, as its own sign-in page tells it
+    too, and none about a person: no account is looked at, so nobody learns who has one. A page that hid it
+    would tell it one press later. Looking many domains up takes long (`throttle.LIMITS`).
+    """
+    domain = domain_of(address.strip()) if "@" in address else domain_key(address)
+    if domain is None:
+        return ()
+    rows = session.scalars(
+        sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
+    )
+    return tuple(_view(row) for row in rows if domain in row.domains)
+
+
+def sessions_with(session: Session, *, provider_id: str, person_id: str | None = None) -> list[str]:
+    """Ids of the sessions, not ended, that were begun with a provider (for this room)."""
+    query = (
+        sa.select(SignInSession)
+        .join(OidcIdentity, OidcIdentity.person_id == SignInSession.person_id)
+        .where(OidcIdentity.provider_id == provider_id, SignInSession.revoked_at.is_(None))
+    )
+    if person_id is not None:
+        query = query.where(SignInSession.person_id == person_id)
+    return [row.id for row in session.scalars(query) if provider_of(row.factors) == provider_id]
+
+
+def provider_of(factors: Sequence[dict[str, object]]) -> str | None:
+    """The provider that a session was begun with, from its row's factors; None for any other session."""
+    for one in sessions.factors_of(factors):
+        if one.kind is FactorKind.oidc:
+            return one.detail.get("provider")
+    return None
+
+
+def end_sessions_of(session: Session, act: Act, *, provider_id: str, person_id: str | None = None) -> int:
+    """End the sessions that were begun with a provider (by one person); how many."""
+    found = sessions_with(session, provider_id=provider_id, person_id=person_id)
+    return sessions.revoke(session, act, SignInSession.id.in_(found)) if found else 0
+
+
+def may_act_for(session: Session, *, session_id: str, member_id: str | None) -> bool:
+    """Whether a session may act for a member: one begun with a company's provider, for that company alone.
+
+    Whoever runs a company's provider could otherwise act for a sister company through the people who have
+    seats at both. With a password or a passkey the person has come in by themselves, wherever they sit.
+    """
+    row = session.get(SignInSession, session_id)
+    provider_id = provider_of(row.factors) if row is not None else None
+    if provider_id is None:
+        return True
+    found = session.get(OidcProvider, provider_id)
+    return found is not None and found.member_id == member_id

@@ -1,0 +1,93 @@
+"""Pages of this room: one's own account; signing in and second factors are in files of their own."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from flask import flash, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.errors import Invalid, Problem, TooMany
+from portal.core.i18n.messages import say
+from portal.identity import service as identity
+from portal.identity.forms import AccountForm, FactorForm, PasswordForm, RenameForm
+from portal.identity.people import passwords
+from portal.identity.views import security as safety_pages
+from portal.identity.views.login import bp, keep_problems
+from portal.notifications import delivery, mailer
+from portal.web.access import current_act, keep_token, language, route, signed_in
+from portal.web.jinja.filters import style
+from portal.web.responses import done, waiting
+
+
+def _account(
+    form: AccountForm, password_form: PasswordForm, problems: tuple[Problem, ...] = (), status: int = 200
+) -> ResponseReturnValue:
+    has = db.read(identity.factors_held, current_act())
+    page = render_template(
+        "identity/account.html", form=form, password_form=password_form, problems=problems,
+        shortest=passwords.shortest(second_factor=has.has_second),
+        now=datetime.now(UTC), preview=_preview(), has=has, rename=RenameForm(formdata=None),
+        change=FactorForm(formdata=None).binds(signed_in().person_id), **safety_pages.parts(),
+    )  # fmt: skip
+    return page, status
+
+
+def _preview() -> dict[str, Any]:
+    """Subject and first paragraphs of a message as it would be written to the signed-in person now."""
+    who, look = signed_in(), style()
+    subject, text = delivery.written(
+        "signoffs/opened",
+        who.language,
+        {
+            "member": who.member_names, "reader": who.person_name, "revision": 1, "revision_digest": "",
+            "subject": {who.language: say("Subject of the letter").render(who.language)}, "round_id": "",
+            "deadline": (datetime.now(UTC) + timedelta(days=14)).replace(minute=0).isoformat(),
+        },
+        mailer.current(),
+        mailer.Reader(look.zone, era=look.era),
+    )  # fmt: skip
+    return {"subject": subject, "parts": text.split("\n\n")[:4]}
+
+
+@route(bp, "/account", Permission.own_account_use, methods=["GET", "POST"])
+def account() -> ResponseReturnValue:
+    """One's own name, language, time zone and appearance; password and sessions."""
+    form = AccountForm.showing()
+    if not form.validate_on_submit():
+        return _account(form, PasswordForm(formdata=None), status=200 if request.method == "GET" else 422)
+    try:
+        db.run(
+            identity.edit_account, current_act(), name=form.name.data, language=form.language.data,
+            preferences=form.preferences,
+        )  # fmt: skip
+    except Invalid as error:
+        return _account(form, PasswordForm(formdata=None), keep_problems(form, error), 422)
+    # Told in the language that was just chosen, in which the next page is too.
+    flash(say("Your account has been changed.").render(form.language.data), "done")
+    return redirect(url_for("identity.account"), 303)
+
+
+@route(bp, "/account/password", Permission.own_account_use, methods=["POST"])
+def password() -> ResponseReturnValue:
+    """Set another password; all other sessions end."""
+    form = PasswordForm()
+    details = AccountForm.showing(formdata=None)
+    if not form.validate_on_submit():
+        return _account(details, form, status=422)
+    try:
+        entered = identity.change_password(
+            current_act(), token=signed_in().token, old=form.old.data, new=form.new.data
+        )
+    except TooMany as error:
+        return waiting(_account(details, form, (Problem("", error.sentence),), 429), error)
+    except Invalid as error:
+        for problem in error.problems:  # what the room calls "password" is the present one here
+            name = "old" if problem.where == "password" else "new"
+            form[name].errors = [*form[name].errors, problem.sentence.render(language())]
+        return _account(details, form, status=422)
+    keep_token(entered.token)
+    return done(say("Your password has been changed; other browsers are signed out."), "identity.account")

@@ -1,0 +1,240 @@
+"""Pages for second factors: being led to set one up or to give it, and what the account page changes."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from flask import Response, current_app, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from markupsafe import Markup
+
+from portal import db
+from portal.core.actor import Act, Permission
+from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, Refused, TooMany
+from portal.core.i18n.messages import Sentence, say
+from portal.identity import service as identity
+from portal.identity.forms import FactorForm, RenameForm, SecondForm, SetUpForm
+from portal.identity.mfa import totp
+from portal.identity.views.login import answer_of, bp, keep_problems, offer_again, told
+from portal.web.access import (
+    SecondFactorNeeded,
+    current_act,
+    keep_token,
+    local_path,
+    public,
+    route,
+    signed_in,
+)
+from portal.web.form_recovery import Kept, kept, readable_path, unsealed
+from portal.web.local_access import is_demo_available
+from portal.web.responses import as_file, done, refused, wants_json
+
+_DEVICES = {
+    "iPhone": "iPhone", "iPad": "iPad", "Android": "Android", "Macintosh": "Mac", "Windows": "Windows",
+    "CrOS": "Chromebook", "Linux": "Linux",
+}  # fmt: skip
+"""What a browser says of its device, and how people call it."""
+
+
+@route(bp, "/account/second-factor", Permission.factor_change, methods=["GET", "POST"])
+def second_factor() -> ResponseReturnValue:
+    """Set up a second factor; or give the one that there is, in a session that was begun without."""
+    has = db.read(identity.factors_held, current_act())
+    form: SecondForm | SetUpForm
+    if has.has_second and not signed_in().is_strong:
+        form = SecondForm(next=request.args.get("next", ""))
+        return _give(form, has)
+    form = SetUpForm(next=request.args.get("next", "")).binds(signed_in().person_id)
+    return _set_up(form, has)
+
+
+@bp.app_errorhandler(SecondFactorNeeded)
+def second_factor_needed(error: SecondFactorNeeded) -> ResponseReturnValue:
+    """The same page, in answer to a form; what was sent is kept on it, and offered for sending afterwards."""
+    found = kept()
+    if wants_json() or found is None:
+        return refused(error)
+    has = db.read(identity.factors_held, current_act())
+    given: dict[str, Any] = {"formdata": None, "next": readable_path(), "kept": found.sealed()}
+    if has.has_second:
+        return _give_page(SecondForm(**given), has, error), 403
+    form = SetUpForm(**given).binds(signed_in().person_id)
+    return _set_up_page(form, has, identity.offer(current_act(), recovery=True), error), 403
+
+
+def _onwards(form: Any, token: str) -> ResponseReturnValue:
+    """The session has its second factor: on to where the person was going, or what was typed before."""
+    keep_token(token)
+    who = signed_in()
+    if again := unsealed(form.kept.data):
+        return offer_again(again, identity.Entered(token, who.session_id, who.person_id, who.language))
+    return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
+
+
+# --- giving it ------------------------------------------------------------------------------------------
+
+
+def _give(form: SecondForm, has: identity.Factors) -> ResponseReturnValue:
+    refusal: Refused | None = None
+    if form.validate_on_submit():
+        try:
+            entered = identity.strengthen(current_act(), token=signed_in().token, answer=answer_of(form))
+        except (Invalid, TooMany) as error:
+            refusal = told(form, error)
+        else:
+            return _onwards(form, entered.token)
+    status = 429 if isinstance(refusal, TooMany) else 422 if request.method == "POST" else 200
+    return _give_page(form, has, refusal), status
+
+
+def _give_page(form: SecondForm, has: identity.Factors, refusal: Refused | None) -> str:
+    asked = identity.SecondStep("", bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
+    return render_template(
+        "identity/second.html", form=form, asked=asked, refusal=refusal, wanted="strengthen",
+        action=url_for("identity.second_factor"), kept=unsealed(form.kept.data), place=identity.here(),
+    )  # fmt: skip
+
+
+# --- setting it up --------------------------------------------------------------------------------------
+
+
+def _set_up(form: SetUpForm, has: identity.Factors) -> ResponseReturnValue:
+    act = current_act()
+    offer = identity.offered(act, form.sealed.data or "")
+    refusal: Refused | None = None
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            return _onwards(form, _kept_token(form, offer))
+        except Invalid as error:
+            problems = keep_problems(form, error)
+        except (Conflict, ProofNeeded, TooMany) as error:
+            refusal = error
+    offer = offer or identity.offer(act, recovery=not has.recovery_left)
+    page = _set_up_page(form, has, offer, refusal, problems)
+    return page, 422 if request.method == "POST" else 200
+
+
+def _kept_token(form: SetUpForm, offer: identity.Offer | None) -> str:
+    """Keep what the form brings; the session's new token."""
+    if offer is None:
+        raise Conflict(say("This page was open for too long. Scan the new square below."))
+    if not form.new_passkey.data and not form.new_code.data:
+        raise Invalid([Problem("new_code", say("Type the 6 digits that the app shows now."))])
+    act = form.prove()
+    token = signed_in().token
+    if form.new_passkey.data:
+        return db.run(
+            identity.add_passkey, act, token=token, answer=form.new_passkey.data, name=device(act),
+            recovery=offer.recovery,
+        ).token  # fmt: skip
+    return db.run(identity.set_up_app, act, token=token, offer=offer, code=form.new_code.data).token
+
+
+def device(act: Act) -> str:
+    """By what a new passkey is known at first: the kind of device that its browser says it runs on."""
+    return next((name for mark, name in _DEVICES.items() if mark in (act.user_agent or "")), "Passkey")
+
+
+def _set_up_page(
+    form: SetUpForm,
+    has: identity.Factors,
+    offer: identity.Offer,
+    refusal: Refused | None,
+    problems: tuple[Problem, ...] = (),
+) -> str:
+    again: Kept | None = unsealed(form.kept.data)
+    form.sealed.data = offer.sealed
+    square = Markup(totp.square(identity.app_address(current_act(), offer, signed_in().email)))  # noqa: S704
+    return render_template(
+        "identity/second_factor.html", form=form, has=has, offer=offer, square=square, refusal=refusal,
+        problems=problems, kept=again, place=identity.here(), secret=totp.grouped(offer.secret),
+    )  # fmt: skip
+
+
+@route(bp, "/account/recovery-codes/text", Permission.factor_change, methods=["POST"])
+def recovery_text() -> ResponseReturnValue:
+    """The recovery codes of the page that is open, as a text file. Stores nothing."""
+    offer = identity.offered(current_act(), request.form.get("sealed", ""))
+    if offer is None or not offer.recovery:
+        raise Conflict(say("This page was open for too long. Make new recovery codes."))
+    head = say("Recovery codes for %(email)s. Each works once.", email=signed_in().email)
+    text = "\r\n".join([head.render(signed_in().language), "", *offer.recovery, ""])
+    headers = {"Content-Disposition": as_file("rensho-recovery-codes.txt")}
+    return Response(text, mimetype="text/plain", headers=headers)
+
+
+# --- the account page -----------------------------------------------------------------------------------
+
+
+def _changed(sentence: Sentence) -> ResponseReturnValue:
+    return done(sentence, "identity.account")
+
+
+def _proved() -> Act:
+    """The act with the proof that the form brings, for a change of one's factors."""
+    form = FactorForm().binds(signed_in().person_id)
+    if not form.validate():
+        raise Conflict(say("The form was not complete. Load the page again."))
+    return form.prove()
+
+
+def _needed() -> bool:
+    """Whether the signed-in person has to keep a second factor."""
+    found: bool = current_app.extensions["rensho-needs-second"](signed_in().person_id)
+    return found
+
+
+@route(bp, "/account/passkeys/<passkey_id>/name", Permission.own_account_use, methods=["POST"])
+def rename_passkey(passkey_id: str) -> ResponseReturnValue:
+    """Give a passkey another name."""
+    form = RenameForm()
+    if not _is_id(passkey_id):
+        raise NotFound
+    db.run(identity.rename_passkey, current_act(), passkey_id=passkey_id, name=form.name.data or "")
+    return _changed(say("The passkey has its new name."))
+
+
+@route(bp, "/account/passkeys/<passkey_id>/remove", Permission.factor_change, methods=["POST"])
+def remove_passkey(passkey_id: str) -> ResponseReturnValue:
+    """Accept a passkey no more."""
+    if not _is_id(passkey_id):
+        raise NotFound
+    act, needed = _proved(), _needed()
+    db.run(
+        identity.remove_passkey, act, passkey_id=passkey_id, session_id=signed_in().session_id, needed=needed
+    )
+    return _changed(say("The passkey is removed; your other browsers are signed out."))
+
+
+@route(bp, "/account/app/remove", Permission.factor_change, methods=["POST"])
+def remove_app() -> ResponseReturnValue:
+    """Take the authenticator app away."""
+    act, needed = _proved(), _needed()
+    db.run(identity.remove_app, act, session_id=signed_in().session_id, needed=needed)
+    return _changed(say("The authenticator app is removed; your other browsers are signed out."))
+
+
+@route(bp, "/account/recovery-codes", Permission.factor_change, methods=["POST"])
+def recovery_codes() -> ResponseReturnValue:
+    """Make new recovery codes, and show them this once."""
+    offer = db.run(identity.renew_recovery_codes, _proved())
+    return render_template("identity/recovery_codes.html", offer=offer)
+
+
+@public(bp, "/inbox/authenticator")
+def authenticator() -> ResponseReturnValue:
+    """The codes that the phones of the demonstration's people would show; nowhere else."""
+    if not is_demo_available():
+        raise NotFound
+    act = current_act()
+    return render_template(
+        "identity/authenticator.html",
+        shown=db.read(identity.codes_of_now, act),
+        left=identity.seconds_left(act),
+    )
+
+
+def _is_id(text: str) -> bool:
+    return re.fullmatch(r"[0-9a-f]{32}", text) is not None

@@ -1,0 +1,256 @@
+"""Pages that keep an account safe: a lost password, another address, one's sessions, what happened."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any, TypeVar
+
+from flask import Response, current_app, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from flask_login import logout_user
+from wtforms import PasswordField, StringField
+from wtforms.validators import InputRequired, Length
+
+from portal import db
+from portal.core.actor import Act, FactorKind, Permission
+from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, Refused, TooMany
+from portal.core.i18n.messages import Sentence, say
+from portal.identity import rate_limits
+from portal.identity import service as identity
+from portal.identity.views.login import bp, keep_problems
+from portal.web.access import Form, ProofForm, current_act, keep_token, public, route, signed_in
+from portal.web.responses import done, waiting
+
+Found = TypeVar("Found")
+_ADDRESS = {"autocomplete": "username", "type": "email", "inputmode": "email"}
+
+
+class AskForm(Form):
+    """Whose password is to be set."""
+
+    email = StringField(_l("E-mail address"), [InputRequired(), Length(max=320)], render_kw=_ADDRESS)
+
+
+class ResetForm(Form):
+    """The new password."""
+
+    new = PasswordField(
+        _l("New password"), [InputRequired(), Length(max=4096)], render_kw={"autocomplete": "new-password"}
+    )
+
+
+class EndSessionForm(ProofForm):
+    """The question whether another browser is to be signed out."""
+
+    permission = Permission.session_end
+
+
+class AddressForm(ProofForm):
+    """Another e-mail address."""
+
+    email = StringField(
+        _l("New e-mail address"),
+        [InputRequired(), Length(max=320)],
+        render_kw={**_ADDRESS, "autocomplete": "email"},
+    )
+    permission = Permission.email_change
+
+
+def _problems(form: Form, error: Refused) -> tuple[Problem, ...]:
+    return keep_problems(form, error) if isinstance(error, Invalid) else (Problem("", error.sentence),)
+
+
+# --- a forgotten password -------------------------------------------------------------------------
+
+
+@public(bp, "/reset", methods=["GET", "POST"])
+def ask_reset() -> ResponseReturnValue:
+    """Ask for a link by which another password can be set. The answer is the same for every address."""
+    form = AskForm()
+    problems: tuple[Problem, ...] = ()
+    refusal = None
+    if form.validate_on_submit():
+        try:
+            identity.ask_for_reset(current_act(), email=form.email.data)
+        except (Invalid, TooMany) as error:
+            problems, refusal = _problems(form, error), error
+        else:
+            return redirect(url_for("identity.reset_sent"), 303)
+    page = render_template("identity/ask_reset.html", form=form, problems=problems)
+    status = refusal.status if refusal else 422 if request.method == "POST" else 200
+    return waiting((page, status), refusal)
+
+
+@public(bp, "/reset/sent")
+def reset_sent() -> ResponseReturnValue:
+    """What to expect after asking."""
+    return render_template("identity/reset_sent.html")
+
+
+@public(bp, "/reset/<token>", methods=["GET", "POST"])
+def reset(token: str) -> ResponseReturnValue:
+    """Set another password by the link of a mail. Looking changes nothing, for mail scanners look."""
+    act = current_act()
+    view = _by_link(act, token)
+    form = ResetForm()
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            identity.reset(act, token=token, new=form.new.data)
+        except Invalid as error:
+            problems = _problems(form, error)
+        else:
+            return done(say("Your password has been changed. Sign in with it."), "identity.sign_in")
+    page = render_template(
+        "identity/reset.html", form=form, problems=problems, person=view, shortest=view.shortest
+    )
+    return secretive((page, 422 if request.method == "POST" else 200))
+
+
+def _by_link(act: Act, token: str) -> identity.ResetView:
+    """Whose password the link sets."""
+    return behind_link(act, identity.read_reset, token)
+
+
+def behind_link(act: Act, read: Callable[..., Found], token: str) -> Found:
+    """What *read* finds behind a mailed link. Links that are none are counted, so that nobody tries many."""
+    limits = rate_limits.limits("link", act)
+    db.read(rate_limits.check, act, limits=limits)
+    try:
+        return db.read(read, act, token=token)
+    except NotFound:
+        db.run(rate_limits.enter, act, limits=limits)
+        raise
+
+
+def secretive(answer: ResponseReturnValue) -> Response:
+    """*answer*, of a page whose address is a secret: no request that comes of it names the address.
+
+    Not ``no-referrer``: over HTTPS the check of a form's token wants to see the origin.
+    """
+    response = current_app.make_response(answer)
+    response.headers["Referrer-Policy"] = "strict-origin"
+    return response
+
+
+# --- one's sessions -------------------------------------------------------------------------------
+
+
+def parts() -> dict[str, Any]:
+    """What these pages add to the page of the account."""
+    act = current_act()
+    sessions = db.read(identity.list_sessions, act)
+    return {
+        "sessions": sessions,
+        "this": signed_in().session_id,
+        "ending": {one.id: EndSessionForm(formdata=None).binds(one.id) for one in sessions},
+        "ending_others": EndSessionForm(formdata=None).binds(identity.OTHERS),
+        "factor_words": FACTOR_WORDS,
+        "events": db.read(identity.account_events, act)[:5],
+        "event_words": EVENT_WORDS,
+    }
+
+
+FACTOR_WORDS: dict[FactorKind, Sentence] = {
+    FactorKind.password: say("Password"),
+    FactorKind.passkey: say("Passkey"),
+    FactorKind.totp: say("Authenticator app"),
+    FactorKind.recovery: say("Recovery code"),
+    FactorKind.oidc: say("Company’s account"),
+}
+"""With what a session was begun."""
+
+
+@route(bp, "/account/sessions/<session_id>/end", Permission.own_account_use, methods=["POST"])
+def end_session(session_id: str) -> ResponseReturnValue:
+    """End one of one's own sessions; for another than this one it takes a proof."""
+    if session_id == signed_in().session_id:
+        db.run(identity.sign_out, current_act(), token=signed_in().token)
+        logout_user()
+        return done(say("You have signed out."), "identity.sign_in")
+    act = EndSessionForm().binds(session_id).prove()
+    db.run(identity.revoke_session, act, session_id=session_id)
+    return done(say("That browser is signed out."), "identity.account")
+
+
+@route(bp, "/account/sessions/end", Permission.own_account_use, methods=["POST"])
+def end_others() -> ResponseReturnValue:
+    """End all of one's own sessions but this one."""
+    act = EndSessionForm().binds(identity.OTHERS).prove()
+    db.run(identity.revoke_others, act, but=signed_in().session_id)
+    return done(say("All your other browsers are signed out."), "identity.account")
+
+
+# --- another address ------------------------------------------------------------------------------
+
+
+@route(bp, "/account/email", Permission.own_account_use, methods=["GET", "POST"])
+def address() -> ResponseReturnValue:
+    """Have a link sent to another address, which then becomes that of the account."""
+    form = AddressForm().binds(signed_in().person_id)
+    problems: tuple[Problem, ...] = ()
+    refusal = None
+    if form.validate_on_submit():
+        try:
+            db.run(identity.ask_for_address, form.prove(), email=form.email.data)
+        except (Invalid, ProofNeeded, TooMany) as error:
+            problems, refusal = _problems(form, error), error
+        else:
+            return done(say("Open the link that was mailed to the new address."), "identity.account")
+    page = render_template("identity/address.html", form=form, problems=problems)
+    return waiting((page, 422 if request.method == "POST" else 200), refusal)
+
+
+@route(bp, "/account/email/<token>", Permission.own_account_use, methods=["GET", "POST"])
+def new_address(token: str) -> ResponseReturnValue:
+    """Take the new address, by the link that was mailed to it. Looking changes nothing."""
+    act = current_act()
+    email = db.read(identity.read_new_address, act, token=token)
+    form = Form()
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            entered = db.run(identity.change_address, act, token=token, session_token=signed_in().token)
+        except Conflict as error:
+            problems = _problems(form, error)
+        else:
+            keep_token(entered.token)
+            return done(say("Your e-mail address has been changed."), "identity.account")
+    page = render_template(
+        "identity/new_address.html", form=form, problems=problems, email=email, token=token
+    )
+    return secretive((page, 422 if request.method == "POST" else 200))
+
+
+# --- what happened --------------------------------------------------------------------------------
+
+_KIND = identity.EventKind
+EVENT_WORDS: dict[identity.EventKind, Sentence] = {
+    _KIND.signed_in: say("A browser signed in"),
+    _KIND.failed: say("A sign-in failed"),
+    _KIND.second_failed: say("The password was right, the second factor was not"),
+    _KIND.password_changed: say("The password was changed"),
+    _KIND.reset_asked: say("A link to set another password was asked for"),
+    _KIND.password_reset: say("The password was changed by a mailed link"),
+    _KIND.email_asked: say("Another e-mail address was asked for"),
+    _KIND.email_changed: say("The e-mail address was changed"),
+    _KIND.sessions_ended: say("Browsers were signed out"),
+    _KIND.disabled: say("The account was disabled"),
+    _KIND.enabled: say("The account was enabled again"),
+    _KIND.factors_forgotten: say("The second factors were taken away, because they were lost"),
+    _KIND.seat_given: say("A seat was given"),
+    _KIND.seat_changed: say("A seat was changed"),
+    _KIND.seat_ended: say("A seat ended"),
+}
+
+
+@route(bp, "/account/events", Permission.own_account_use)
+def account_events() -> ResponseReturnValue:
+    """What happened with one's own account, as far as it is kept."""
+    kept: Callable[[str], timedelta] = current_app.extensions["rensho-kept"]
+    return render_template(
+        "identity/events.html", events=db.read(identity.account_events, current_act()),
+        event_words=EVENT_WORDS, days=kept("account_events").days,
+    )  # fmt: skip

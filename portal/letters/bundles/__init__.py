@@ -1,0 +1,1 @@
+"""ZIP of everything about a letter."""

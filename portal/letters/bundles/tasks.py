@@ -1,0 +1,191 @@
+"""The bundles of a letter, made by the worker: they collect the files that `bundle` puts together.
+
+One is for the association's files and a court's, with all there is; the other for a member: what it may pass
+on, and its own receipt.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Mapping
+from functools import partial
+from typing import Any, Final
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission, require
+from portal.core.digest import digest_bytes
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import say, say_n
+from portal.evidence import service as evidence
+from portal.letters import service
+from portal.letters.bundles import archive
+from portal.letters.installation import House
+from portal.letters.pdf.certificate import certificate_pdf
+from portal.letters.record import images
+from portal.letters.record.schedule import schedule_workbook
+from portal.letters.service import IssueView
+from portal.letters.verification import service as verification
+from portal.signoffs import service as signoffs
+from portal.signoffs.receipts.pdf import receipt_pdf
+from portal.tasks import service as tasks
+from portal.tasks.service import Ending, File, Onward, Progress, Step, Unit, Work
+
+BUNDLE: Final = "letters.bundle"
+
+Fetch = Callable[[], bytes]
+
+
+def ask(session: Session, act: Act, *, issue_id: str) -> str:
+    """Have everything about a sealed letter put together that the seat may have; the errand's id.
+
+    Raises `Conflict` before the letter is sealed.
+    """
+    require(act, Permission.record_read if act.is_staff else Permission.issue_read)
+    issue = service.issue(session, act, issue_id)
+    if issue.sealed_at is None:
+        raise Conflict(say("The letter is not sealed yet; ask again in a minute."))
+    return tasks.ask(
+        session,
+        act,
+        kind=BUNDLE,
+        key=f"{BUNDLE}:{issue_id}" + (f":{act.member_id}" if act.member_id else ""),
+        title=say("Everything about %(reference)s (.zip)", reference=issue.reference),
+        steps=(Step(say("Collect the files"), 1), Step(say("Put them together"), 4, Unit.files)),
+        payload={"issue_id": issue_id},
+        onward=Onward(f"/issues/{issue_id}", say("Back to the letter")),
+    )
+
+
+def bundler(house: House) -> Work:
+    """Collects with the rights of whoever asked; changes nothing."""
+
+    def make(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+        progress.step(0)
+        issue, rehearsal, paths = db.read(collect, act, issue_id=payload["issue_id"], house=house)
+        # Their digests are in the README: so each is fetched twice, and never all are held at once.
+        digests = {path: digest_bytes(paths[path]()) for path in sorted(paths)}
+        text = archive.readme(issue.reference, digests, rehearsal=rehearsal)
+        paths[archive.README] = lambda: text
+        progress.step(1)
+        assert issue.sealed_at is not None  # asked for sealed letters only
+        data = archive.zipped(paths, issue.sealed_at, progress)
+        progress(len(paths), len(paths))
+        file = File(
+            house.passing.put(data), f"{archive.safe_name(issue.reference)}.zip", "application/zip", len(data)
+        )
+        said = say_n("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        return Ending(lambda _session, _act: said, file)
+
+    return make
+
+
+def collect(
+    session: Session, act: Act, *, issue_id: str, house: House
+) -> tuple[IssueView, bool, dict[str, Fetch]]:
+    """The issue, whether it is a rehearsal, and by path what fetches each file."""
+    issue = service.issue(session, act, issue_id)
+    paths: dict[str, Fetch] = {}
+    rehearsal = False
+    for view in issue.editions:
+        if service.may_read(session, act, issue_id, view.edition):
+            _found, projection = service.edition(session, act, issue_id=issue_id, name=view.edition)
+            rehearsal = bool(projection["rehearsal"])
+            paths |= _edition(house, view, projection, issue)
+    paths |= _checking(session, issue, house)
+    more = _for_staff if act.is_staff else _for_member
+    paths |= more(session, act, issue, house)
+    return issue, rehearsal, paths
+
+
+def _for_staff(session: Session, act: Act, issue: IssueView, house: House) -> dict[str, Fetch]:
+    record = service.full_record_of(session, act, issue.id)
+    paths: dict[str, Fetch] = {"association/record.full.json": partial(_json, record)}
+    paths["association/certificate.pdf"] = partial(_certificate, house, record)
+    paths |= _receipts(session, act, issue, house)
+    return paths | _exhibits(evidence.exhibits(session, issue.campaign_id), house, "association/exhibits")
+
+
+def _for_member(session: Session, act: Act, issue: IssueView, house: House) -> dict[str, Fetch]:
+    """The exhibits, unless it left the campaign; its own receipt, if it answered."""
+    paths: dict[str, Fetch] = {}
+    if campaigns.has_joined(session, issue.campaign_id, act.member_id):
+        paths |= _exhibits(evidence.exhibits(session, issue.campaign_id), house, "exhibits")
+    signoff = signoffs.standing(session, issue.round_id, act.at).get(act.member_id or "")
+    if signoff is None:
+        return paths
+    proof = signoffs.proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
+    if proof is None:
+        document = signoffs.receipt(session, act, signoff_id=signoff.id).document
+        return paths | {"own/receipt.json": partial(_json, document)}
+    paper = partial(receipt_pdf, proof, act.language)
+    return paths | {"own/receipt.proof.json": partial(_json, proof), "own/receipt.pdf": paper}
+
+
+def _certificate(house: House, record: Mapping[str, Any]) -> bytes:
+    return certificate_pdf(record, images.fetched(record, house.files.get))
+
+
+def _edition(
+    house: House, view: service.EditionView, projection: Mapping[str, Any], issue: IssueView
+) -> dict[str, Fetch]:
+    name = view.edition
+
+    def workbook() -> bytes:
+        return schedule_workbook(house.files.get(view.schedule_digest), issue.reserved_at)
+
+    found: dict[str, Fetch] = {}
+    if view.copy:
+        found[f"{name}/letter.{name}.archival.pdf"] = partial(house.files.get, view.copy.file_digest)
+    return found | {
+        f"{name}/letter.{name}.pdf": partial(house.files.get, view.file_digest),
+        f"{name}/record.{name}.json": partial(_json, projection),
+        f"{name}/schedule.{name}.csv": partial(house.files.get, view.schedule_digest),
+        f"{name}/schedule.{name}.xlsx": workbook,
+    }
+
+
+def _checking(session: Session, issue: IssueView, house: House) -> dict[str, Fetch]:
+    signed, one = log.latest_checkpoint(session), issue.editions[0]
+    vkey = one.projection["log"]["vkey"]
+    texts = {
+        "letter.tlog-proof": verification.proof_of(session, issue.id),
+        "seal.pem": verification.seal_of(one.projection, partial(house.files.get, one.file_digest), house),
+        "log.vkey": f"{vkey}\n",
+        "checkpoint.txt": signed.text if signed else "",
+    }
+    if vkey != house.log_key.vkey:  # changed since: the newest checkpoint may be signed by this one only
+        texts["log.now.vkey"] = f"{house.log_key.vkey}\n"
+    if copies := [edition.copy.number for edition in issue.editions if edition.copy]:
+        texts["letter.archival.tlog-proof"] = verification.proof_of(session, issue.id, copy=copies[0])
+    return {f"checking/{name}": partial(text.encode) for name, text in texts.items()}
+
+
+def _receipts(session: Session, act: Act, issue: IssueView, house: House) -> dict[str, Fetch]:
+    """Every standing sign-off of the round with its log proof; numbered, and named as far as ASCII goes."""
+    found: dict[str, Fetch] = {}
+    standing = signoffs.standing(session, issue.round_id, act.at)
+    for number, line in enumerate(signoffs.roll(session, issue.round_id), start=1):
+        if (signoff := standing.get(line.member_id)) is None:
+            continue
+        name = archive.safe_name(f"{number:03d}-{line.names.get('en', '')}")
+        proof = signoffs.proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
+        document = proof or signoffs.receipt(session, act, signoff_id=signoff.id).document
+        found[f"association/receipts/{name}.json"] = partial(_json, document)
+    return found
+
+
+def _exhibits(shown: Iterable[evidence.ExhibitView], house: House, folder: str) -> dict[str, Fetch]:
+    return {
+        f"{folder}/exhibit-{one.number:03d}{archive.extension(one.file_name)}": partial(
+            house.files.get, one.sha256
+        )
+        for one in shown
+    }
+
+
+def _json(value: Any) -> bytes:
+    return json.dumps(value, ensure_ascii=False, indent=1, sort_keys=True).encode()

@@ -1,0 +1,193 @@
+"""From the frozen round to the record: what a letter is made of when it gets its number."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping
+from typing import Any, Final
+from zoneinfo import ZoneInfo
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Act
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import say
+from portal.letters.installation import House
+from portal.letters.issuance.vote_summary import counted
+from portal.letters.record import schema as records
+from portal.letters.register import queries
+from portal.members import names
+from portal.signoffs.dto import Frozen, SignoffView
+from portal.works import service as works
+
+
+def record_of(
+    session: Session, act: Act, frozen: Frozen, reference: str | None, house: House
+) -> tuple[dict[str, Any], list[records.ScheduledWork]]:
+    """The full record of a frozen round, and the works it lists. Without a reference it is a draft's.
+
+    Raises `Conflict` where a typed text names a company that an edition must not show; in a draft it may,
+    while not everybody has answered.
+    """
+    by_member = {one.member_id: one for one in frozen.signoffs}
+    lines = names.ordered(
+        [line for line in frozen.roll if line.member_id in by_member], frozen.frame["order"]
+    )
+    signatories = [
+        records.Signatory(
+            member_id=line.member_id,
+            names=line.names,
+            language=line.language,
+            category=line.category,
+            consent=naming_of(by_member[line.member_id]),
+            signoff=by_member[line.member_id].digest,
+            recorded=(by_member[line.member_id].recorded or {}).get("channel"),
+        )
+        for line in lines
+    ]
+    listed = _works(session, frozen, [line.member_id for line in lines])
+    letter = _letter(act, frozen, reference, house)
+    others = {line.member_id: line.names for line in frozen.roll if line.member_id not in by_member}
+    full = records.full_record(
+        letter,
+        signatories,
+        listed,
+        salt=secrets.token_hex(32),
+        others=others,
+        counted=counted(session, act, frozen, listed, letter.languages),
+    )
+    if "supplements" in frozen.frame:
+        full["supplements"] = queries.supplemented(session, frozen.frame["supplements"])
+    if reference is not None:
+        refuse_hidden_names(full)
+    return full, listed
+
+
+def naming_of(act: SignoffView) -> records.Consent:
+    """How the member agreed to be named; unnamed where nothing was said."""
+    return records.Consent(act.consents.naming.value) if act.consents else records.Consent.unnamed
+
+
+def _works(session: Session, frozen: Frozen, order: list[str]) -> list[records.ScheduledWork]:
+    """The works of the approving members' frozen submissions, co-owned ones once, owners in letter order."""
+    listing = {
+        one.member_id: records.Consent(one.consents.listing.value) for one in frozen.signoffs if one.consents
+    }
+    place = {member_id: position for position, member_id in enumerate(order)}
+    # What each member signed for, which may be newer than what stood on the roll when the round opened.
+    signed = {one.member_id: one.submission_id for one in frozen.signoffs}
+    submissions = {member_id: found for member_id in order if (found := signed.get(member_id))}
+    listed: list[records.ScheduledWork] = []
+    for row in works.schedule(session, frozen.campaign_id, submissions):
+        owners = tuple(sorted(row.owners, key=place.__getitem__))
+        consents = [records.Consent(row.consent), *(listing[owner] for owner in owners)]
+        listed.append(
+            records.ScheduledWork(
+                owners=owners,
+                title=row.title,
+                titles=dict(row.titles),
+                kind=row.kind,
+                year=row.year,
+                identifiers=tuple(row.identifiers),
+                consent=max(consents, key=_NARROWNESS.index),
+            )
+        )
+    # Within an owner in the order of his list; owners in the order of the letter.
+    return sorted(listed, key=lambda work: place[work.owners[0]])
+
+
+_NARROWNESS: Final = (records.Consent.public, records.Consent.addressee, records.Consent.withheld)
+
+
+def _letter(act: Act, frozen: Frozen, reference: str | None, house: House) -> records.Letter:
+    """The letter from what everybody signed: the text, and the frame as it stood when the round opened."""
+    document, frame = frozen.document, frozen.frame
+    languages = tuple(document.languages)
+    order = names.rule_sentence(frame["order"])
+    return records.Letter(
+        reference=reference or "",
+        draft=None if reference else f"{act.at:%Y-%m-%dT%H:%M:%SZ}",
+        date=act.at.astimezone(ZoneInfo(house.settings.timezone)).date().isoformat(),
+        languages=languages,
+        prevails=document.prevails,
+        rehearsal=house.settings.rehearsal,
+        association=frame["association"],
+        addressee=frame["addressee"],
+        delivery=frame["delivery"],
+        subject=dict(document.subject),
+        revision={"number": frozen.revision_number, "digest": frozen.revision_digest},
+        sections=document.as_json()["sections"],
+        quorum={
+            "rule": dict(frozen.rule),
+            "sentence": frozen.rule_sentence.in_each(languages),
+            "verdict": "reached" if frozen.verdict.reached else "not_reached",
+            "tally": frozen.tally.as_json(),
+        },
+        order={"rule": frame["order"], "sentence": order.in_each(languages)},
+        mandate=dict(frozen.mandate),
+        log=house.log_facts(),
+        seal=house.seal_facts(),
+        verify_url=f"{house.settings.base_url}/verify/{reference}" if reference else "",
+        exhibits=tuple(
+            records.Exhibit(
+                title=one["title"],
+                captured_at=one["captured_at"],
+                sha256=one["sha256"],
+                url=one["url"],
+                note=one["note"],
+                number=one["number"],
+                picture=one.get("picture"),
+            )
+            for one in frame["exhibits"]
+        ),
+        countersignatures=tuple(
+            records.Countersignature(
+                names=one.names, title=one.title, at=one.at.strftime("%Y-%m-%dT%H:%M:%SZ"), digest=one.digest
+            )
+            for one in frozen.countersignatures
+        ),
+        coalition=frame.get("coalition"),
+        paper=frame.get("paper") or "a4",
+        annexed=frame.get("translation") == "annex",
+    )
+
+
+def refuse_hidden_names(full: Mapping[str, Any]) -> None:
+    """Raise `Conflict` where a typed text names a company that an edition must not show."""
+    for edition in records.Edition:
+        mentions = records.hidden_mentions(full, edition)
+        if mentions:
+            raise Conflict(
+                say(
+                    "The text names %(name)s, which did not agree to be named in the %(edition)s edition. "
+                    "Take the name out of the text; this needs a new revision and a new vote.",
+                    name=mentions[0][1],
+                    edition=edition.value,
+                )
+            )
+
+
+def work_json(work: records.ScheduledWork) -> dict[str, Any]:
+    """A work as frozen with the issue; `work_of` reads it back."""
+    return {
+        "owners": list(work.owners),
+        "title": work.title,
+        "titles": dict(work.titles),
+        "kind": work.kind,
+        "year": work.year,
+        "identifiers": list(work.identifiers),
+        "consent": work.consent.value,
+    }
+
+
+def work_of(value: Mapping[str, Any]) -> records.ScheduledWork:
+    """The work that `work_json` wrote."""
+    return records.ScheduledWork(
+        owners=tuple(value["owners"]),
+        title=value["title"],
+        titles=value["titles"],
+        kind=value["kind"],
+        year=value["year"],
+        identifiers=tuple(value["identifiers"]),
+        consent=records.Consent(value["consent"]),
+    )

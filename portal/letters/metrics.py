@@ -1,0 +1,15 @@
+"""Letters in figures, for whoever keeps the server: no name and no text is read."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Act
+from portal.letters.models import Issue
+
+
+def seal_seconds(session: Session, _act: Act) -> tuple[float, ...]:
+    """Of each letter that has its seal, the seconds from its number to its seal. There are hundreds."""
+    rows = session.execute(sa.select(Issue.reserved_at, Issue.sealed_at).where(Issue.sealed_at.is_not(None)))
+    return tuple((sealed - reserved).total_seconds() for reserved, sealed in rows if sealed is not None)

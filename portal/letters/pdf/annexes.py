@@ -1,0 +1,168 @@
+"""The annexes: the schedule of works and the exhibits."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
+from typing import Any
+
+from portal.letters.pdf.labels import both, counted, instant, kind, word
+from portal.letters.pdf.page_template import WIDTH, Printed, heading, paragraph, small, within
+from portal.letters.record.redaction import name_in
+from portal.letters.record.schedule import BETWEEN, ScheduleRow
+from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Sheet, sans, serif
+from portal.lib.pdf.pagination import Block, Drawing, NewPage
+from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
+
+# Above this many rows the schedule is read aloud page by page and not cell by cell: a structure
+# element for every cell would make the file several times larger than the words in it.
+_TAGGED_ROWS = 300
+_PICTURE = (240.0, 135.0)
+"""Room for the picture of an exhibit in points: three stand on a page with their words."""
+
+
+def schedule(letter: Printed, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
+    """Annex A: every work of this edition once, under its owners; totals by kind."""
+    yield NewPage()
+    title = both("annex_schedule", letter.languages, "\n")
+    yield heading(title, letter.main, bookmark=word("annex_schedule", letter.main))
+    if not works:
+        for language in letter.languages:
+            yield paragraph(word("schedule_empty", language), language)
+        return
+    file = f"schedule.{letter.file_stem}.csv"
+    for language in letter.languages:
+        said = word("schedule_intro", language, works=counted(len(works)), file=file)
+        yield small(said, language, size=9, after=2)
+    yield _totals(letter, works)
+    yield _table(letter, works)
+
+
+def _totals(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
+    """Works by kind, the most frequent first."""
+    counts: dict[str, int] = {}
+    for work in works:
+        counts[work.kind] = counts.get(work.kind, 0) + 1
+    ordered = sorted(counts.items(), key=lambda item: (-item[1], item[0]))
+    rows: list[Row] = [[_kind(letter, name), counted(count)] for name, count in ordered]
+    rows.append([both("total", letter.languages), counted(len(works))])
+    columns = [Column(both("totals", letter.languages), 190), Column("", 60, "right")]
+    return Table(columns, rows, _look(letter, "cells"), before=8, after=12)
+
+
+def _kind(letter: Printed, name: str) -> str:
+    return " / ".join(dict.fromkeys(kind(name, language) for language in letter.languages))
+
+
+def _look(letter: Printed, tagged: str) -> Look:
+    style = sans("ja" if "ja" in letter.languages else letter.main)
+    bold = serif("ja" if "ja" in letter.languages else letter.main, bold=True)
+    return Look(
+        style,
+        bold,
+        size=8.2,
+        leading=10.6,
+        pad=1.7,
+        gutter=7,
+        tagged=tagged,
+        continued=both("continued", letter.languages, " "),
+    )
+
+
+def _table(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
+    languages = letter.languages
+    identified = any(work.identifiers for work in works)
+    widths = [34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
+    rest = WIDTH - sum(widths)
+    widths[1] = rest * 0.47
+    widths[2] = rest - widths[1]
+    heads = ["number", "title", "title_other", "kind", "year", "identifiers"]
+    columns = [
+        Column(both(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK)
+        for head, width in zip(heads, widths, strict=True)
+        if width
+    ]
+    rows: list[Row | Group] = []
+    kinds = {name: kind(name, letter.main) for name in {work.kind for work in works}}
+    foreign = _with_own_forms(letter)
+    for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
+        group = list(owned)
+        spoken = {foreign[name]["language"] if name in foreign else "" for name in english}
+        own = spoken.pop() if len(spoken) == 1 else ""
+        names = [name_in(foreign[name]["names"], own) for name in english] if own else japanese
+        rows.append(Group(_owners(letter, english, names), _count(letter, len(group)), own))
+        rows += [_row(work, kinds[work.kind], own, identified=identified) for work in group]
+    return Table(columns, rows, _look(letter, "cells" if len(works) <= _TAGGED_ROWS else "page"))
+
+
+def _with_own_forms(letter: Printed) -> dict[str, Mapping[str, Any]]:
+    """Members in whose language shared characters have other forms than in Japanese, by English name."""
+    named = letter.record["signatories"]["named"] if letter.record["layout"] >= 4 else ()
+    return {name_in(one["names"], "en"): one for one in named if one.get("language") in {"zh", "ko"}}
+
+
+def _owners(letter: Printed, english: Sequence[str], japanese: Sequence[str]) -> str:
+    """The owners in both scripts, Japanese first where the letter is Japanese too."""
+    names = [japanese, english] if "ja" in letter.languages else [english]
+    return "   ".join(dict.fromkeys(BETWEEN.join(each) for each in names if any(each)))
+
+
+def _count(letter: Printed, n: int) -> str:
+    key = "works_count_one" if n == 1 else "works_count"
+    return both(key, letter.languages, " / ", n=counted(n))
+
+
+def _row(work: ScheduleRow, what: str, own: str, *, identified: bool) -> Row:
+    """A work and *what* it is; its title is in its owner's *own* language, unless it is the Japanese one."""
+    japanese = "" if work.title_ja == work.title else work.title_ja
+    english = "" if work.title_en in {work.title, work.title_ja} else work.title_en
+    others = f"{japanese} / {english}" if japanese and english else japanese or english
+    year = "" if work.year is None else str(work.year)
+    title = Cell(work.title, own) if own and work.title != work.title_ja else work.title
+    row = (str(work.number), title, others, what, year)
+    return (*row, BETWEEN.join(work.identifiers)) if identified else row
+
+
+def exhibits(letter: Printed, *, after_schedule: bool) -> Iterator[Block | NewPage]:
+    """Annex B: what was observed, when it was captured, and the digest of the file."""
+    shown: Sequence[Mapping[str, Any]] = letter.record.get("exhibits") or []
+    if not shown:
+        return
+    yield NewPage()
+    key = "annex_exhibits" if after_schedule else "annex_exhibits_only"
+    yield heading(both(key, letter.languages, "\n"), letter.main, bookmark=word(key, letter.main))
+    for exhibit in shown:
+        number = both("exhibit", letter.languages, " / ", n=exhibit["number"])
+        yield heading(number, letter.main, level=3, tag="H2")
+        for language, text in letter.said(exhibit.get("title")):
+            yield paragraph(text, language, after=1.5, keep=True)
+        for language, text in letter.said(exhibit.get("note")):
+            yield paragraph(text, language, size=9.5, after=1.5, keep=True)
+        details = [exhibit.get("url")]
+        if exhibit.get("captured_at"):
+            at = exhibit["captured_at"]
+            details.append(
+                " / ".join(word("captured", each, at=instant(at, each)) for each in letter.languages)
+            )
+        details = [detail for detail in details if detail]
+        if exhibit.get("picture"):
+            yield _picture(letter, exhibit)
+        for detail in details:
+            yield small(str(detail), letter.main, colour=GREY, after=0, keep=True)
+        yield small(str(exhibit["sha256"]), letter.main, colour=GREY, after=6)
+
+
+def _picture(letter: Printed, exhibit: Mapping[str, Any]) -> Drawing:
+    """What the exhibit looks like, in a thin frame."""
+    wide, high = within(exhibit["picture"], *_PICTURE)
+    alternative = str(letter.one(exhibit["title"], letter.main) or "")
+    alternative = f"{word('exhibit_picture', letter.main, n=exhibit['number'])}: {alternative}"
+
+    def paint(sheet: Sheet, x: float, top: float) -> None:
+        with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
+            sheet.picture(x, top - high, wide, high, letter.picture(exhibit["picture"]))
+        with sheet.artifact():
+            colour = " ".join(f"{part:g}" for part in HAIR)
+            sheet.put(f"{colour} RG 0.5 w {x:.2f} {top - high:.2f} {wide:.2f} {high:.2f} re S")
+
+    return Drawing(high, paint, before=3, after=5, keep=True)

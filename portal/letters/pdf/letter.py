@@ -1,0 +1,84 @@
+"""The letter on paper: a pure function of its projection and its schedule.
+
+Same projection, same bytes, in any process: no clock, no randomness, no order of a set. The seal is
+added afterwards as an incremental update, so that these bytes stay the beginning of the sealed file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime, time
+from typing import Any
+
+from portal.core.digest import canonical
+from portal.letters.pdf.annexes import exhibits, schedule
+from portal.letters.pdf.body import part, translations
+from portal.letters.pdf.labels import word
+from portal.letters.pdf.page_template import Furniture, Printed
+from portal.letters.pdf.signatories import countersignatures, members
+from portal.letters.pdf.verification_page import draft, proof
+from portal.letters.record.schedule import ScheduleRow, read_schedule
+from portal.letters.record.schema import LAYOUT, OLDEST
+from portal.lib.pdf.canvas import Sheet
+from portal.lib.pdf.images import Image
+from portal.lib.pdf.metadata import About, Attachment
+from portal.lib.pdf.pagination import Block, NewPage, draw, paginate
+
+
+def letter_pdf(projection: Mapping[str, Any], schedule_csv: bytes, pictures: Iterable[Image] = ()) -> bytes:
+    """The unsealed PDF/A-3 of one edition.
+
+    `projection` is a `rensho/letter/1` record as the edition shows it; `schedule_csv` the bytes of
+    `schedule.<edition>.csv`. Both are embedded as they are (the record in canonical form). `pictures` are
+    those that the record names (`portal.letters.record.images`); others are left out.
+
+    Raises `portal.lib.pdf.text.font_fallback.MissingGlyph` or `UnprintableText` (both ValueError, with the string
+    named) for text that cannot be printed, ValueError for a record of another layout, a schedule that
+    `portal.letters.record.schedule` did not write, or a picture that is missing.
+    """
+    if projection["layout"] not in range(OLDEST, LAYOUT + 1):
+        raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
+    letter = Printed(projection, {one.digest: one for one in pictures})
+    sheet = Sheet(_about(letter), letter.size)
+    pages = paginate(_blocks(letter, read_schedule(schedule_csv)), letter.frame)
+    draw(sheet, pages, letter.frame, Furniture(letter))
+    del pages  # the rows make room for the file
+    for attachment in _attachments(letter, schedule_csv):
+        sheet.attach(attachment)
+    return sheet.finish()
+
+
+def _blocks(letter: Printed, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
+    """Everything in reading order."""
+    parts = letter.languages[:1] if letter.annexed else letter.languages
+    for number, language in enumerate(parts):
+        if number:
+            yield NewPage()
+        yield from part(letter, language)
+    yield from members(letter)
+    yield from countersignatures(letter)
+    yield from schedule(letter, works)
+    yield from exhibits(letter, after_schedule=True)
+    yield from translations(letter)
+    yield from draft(letter, letter.draft) if letter.draft else proof(letter)
+
+
+def _about(letter: Printed) -> About:
+    subject = str(letter.one(letter.record["subject"], letter.main))
+    reference = word("letter_of", letter.main, reference=letter.reference)
+    title = f"{reference}: {subject}" if letter.reference else subject
+    return About(
+        title=" ".join((*letter.stamps, title)),
+        author=str(letter.one(letter.record["association"]["names"], letter.main)),
+        language=letter.main,
+        made_at=datetime.combine(letter.day, time(), UTC),
+    )
+
+
+def _attachments(letter: Printed, schedule_csv: bytes) -> list[Attachment]:
+    stem, main = letter.file_stem, letter.main
+    record = canonical(dict(letter.record))
+    return [
+        Attachment(f"record.{stem}.json", "application/json", "Data", word("file_record", main), record),
+        Attachment(f"schedule.{stem}.csv", "text/csv", "Data", word("file_schedule", main), schedule_csv),
+    ]

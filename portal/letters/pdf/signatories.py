@@ -1,0 +1,184 @@
+"""Who stands behind the letter: the named members in the declared order, and the officers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from portal.letters.pdf.labels import both, counted, instant, word
+from portal.letters.pdf.page_template import WIDTH, Printed, heading, leading, paragraph, small, within
+from portal.lib.pdf.canvas import BLACK, GREY, Sheet, sans, serif
+from portal.lib.pdf.pagination import Block, Drawing, NewPage
+from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
+from portal.lib.pdf.text.line_breaks import fitted
+
+_MANY = 60
+"""Above so many names, more than two pages of them, they are set in the type of the schedule."""
+_ONE_COLUMN = 24
+"""Above so many members with one name each, they stand in two columns."""
+_ONE_PAGE = 6
+"""So many officers fit on one page, and stand together."""
+_STAMP = 62.0
+"""Side of the association's seal in points: 22 mm, as they are cut."""
+
+
+def members(letter: Printed) -> Iterator[Block | NewPage]:
+    """The page of names: totals and order said in every language, then the names in both scripts."""
+    yield NewPage()
+    title = both("members", letter.languages, "\n")
+    yield heading(title, letter.main, bookmark=word("members", letter.main))
+    signatories = letter.record["signatories"]
+    named, total = signatories["named"], int(signatories["total"])
+    for language in letter.languages:
+        yield small(_total(len(named), total, language), language, after=1, size=9)
+        for key in ("quorum", "order"):
+            sentence = (letter.record.get(key) or {}).get("sentence") or {}
+            if sentence.get(language):
+                yield small(sentence[language], language, after=1, size=9)
+    if named:
+        yield _table(letter, named)
+    if any(one.get("recorded") for one in named):
+        for language in letter.languages:
+            yield small(word("members_recorded", language), language, after=1, size=9)
+    left = total - len(named)
+    if left and named:
+        key = "members_unnamed_one" if left == 1 else "members_unnamed"
+        for language in letter.languages:
+            yield paragraph(word(key, language, n=counted(left)), language, before=6, after=2)
+    yield from _mandate(letter)
+
+
+def _total(named: int, total: int, language: str) -> str:
+    if not named:
+        return word("members_none_named", language, total=counted(total))
+    key = "members_total_all" if named == total else "members_total"
+    return word(key, language, total=counted(total), named=counted(named))
+
+
+def _table(letter: Printed, named: list[Mapping[str, Any]]) -> Table:
+    """No., legal name in its own script, name in Latin letters (or another of the letter's)."""
+    languages = letter.languages
+    under = letter.record.get("categories")
+    rows: list[Row | Group] = []
+    for before, member in zip([None, *named], named, strict=False):
+        if under and (before is None or before["category"] != member["category"]):
+            rows.append(
+                Group(" / ".join(_capital(text) for _, text in letter.said(under[member["category"]])))
+            )
+        names, own = member["names"], member.get("language") or letter.main
+        first = letter.one(names, own) or ""
+        second = next((name for key, name in names.items() if key != own and name != first), "")
+        mark = "*" if member.get("recorded") else ""
+        rows.append((f"{member['position']}{mark}", Cell(str(first), own), Cell(str(second), "en")))
+    number = 34.0
+    half = (WIDTH - number) / 2
+    columns = [
+        Column(both("number", languages), number + 22, "left", GREY),
+        Column(both("name_original", languages), half - 11),
+        Column(both("name_latin", languages), half - 11),
+    ]
+    style, bold = serif(letter.main), serif(letter.main, bold=True)
+    continued = both("continued", languages, " ") if under else ""
+    look = Look(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
+    if len(named) > _MANY:
+        look = replace(look, size=8.2, leading=10.6, pad=1.7)
+    if letter.record["layout"] >= 4 and all(len(set(one["names"].values())) == 1 for one in named):
+        across = 2 if len(named) > _ONE_COLUMN else 1
+        name = Column(both("name", languages), WIDTH / across - columns[0].width)
+        columns, rows = [columns[0], name] * across, list(_side_by_side(rows, across))
+    return Table(columns, rows, look, before=10, after=4)
+
+
+def _side_by_side(rows: Iterable[Row | Group], across: int) -> Iterator[Row | Group]:
+    """Number and name alone, of so many members in a line; a category begins a new one."""
+    line: list[str | Cell] = []
+    for row in (*rows, None):
+        if line and (row is None or isinstance(row, Group) or len(line) == 2 * across):
+            yield [*line, "", ""][: 2 * across]
+            line = []
+        if isinstance(row, Group):
+            yield row
+        elif row is not None:
+            line += row[:2]
+
+
+def _capital(text: str) -> str:
+    return text[:1].upper() + text[1:]
+
+
+def _mandate(letter: Printed) -> Iterator[Block]:
+    mandate = (letter.record.get("mandate") or {}).get("text") or {}
+    said = letter.said(mandate)
+    if not said:
+        return
+    yield heading(both("mandate", letter.languages), letter.main, level=2, before=14)
+    for language, text in said:  # with what follows, so that no officer signs an empty page
+        yield paragraph(text, language, size=9.5, after=4, keep=True)
+
+
+def countersignatures(letter: Printed) -> Iterator[Block]:
+    """The officers, each with name, title, time and the digest of the evidence."""
+    given = letter.record.get("countersignatures") or []
+    if not given:
+        return
+    yield heading(both("countersigned", letter.languages), letter.main, level=2, before=16, after=6)
+    stamp = letter.record["association"].get("stamp")
+    if stamp:
+        yield _stamp(letter, stamp)
+    beside = _STAMP + 12 if stamp else 0.0
+    together = len(given) <= _ONE_PAGE
+    for number, one in enumerate(given, 1):
+        left = beside if number == 1 else 0.0
+        officer = _officer(letter, one, WIDTH - 14 - left, least=left)
+        officer.keep = together and number < len(given)
+        yield officer
+
+
+def _stamp(letter: Printed, stamp: Mapping[str, Any]) -> Drawing:
+    """The association's seal, at the right of those who sign for it; it takes no height of its own."""
+    wide, high = within(stamp, _STAMP, _STAMP)
+    whose = letter.one(letter.record["association"]["names"], letter.main)
+    alternative = word("stamp", letter.main, association=whose)
+
+    def paint(sheet: Sheet, x: float, top: float) -> None:
+        with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
+            sheet.picture(x + WIDTH - wide, top - high, wide, high, letter.picture(stamp))
+
+    return Drawing(0.0, paint, keep=True)
+
+
+def _officer(letter: Printed, one: Mapping[str, Any], width: float, *, least: float) -> Drawing:
+    """One officer, in lines of this width and a block of at least this height (points)."""
+    main = letter.main
+    step = leading(main)
+    names = "  ".join(dict.fromkeys(text for _, text in letter.said(one["names"])))
+    names = names or str(letter.one(one["names"], main))
+    titles = both_texts(letter, one.get("title"))
+    said = [word("countersigned_at", each, at=instant(one["at"], each)) for each in letter.languages]
+    at = " / ".join(said)
+    if sans(main).width(at) * 8.0 / 1000 > width:
+        at = "\n".join(said)  # else a date is torn from its time
+    digest = f"{word('evidence_digest', main)}: {one['digest']}" if one.get("digest") else ""
+    lines = [(names, serif(main, bold=True), 11.0)]
+    lines += [(titles, serif(main), 10.0)] if titles else []
+    lines += [(text, sans(main), 8.0) for text in (at, digest) if text]
+    broken = [(line, style, size) for text, style, size in lines for line in fitted(text, style, size, width)]
+    height = max(sum(step if size > 9 else 12 for _, _, size in broken) + 6, least)
+
+    def paint(sheet: Sheet, x: float, top: float) -> None:
+        y = top - 12
+        with sheet.marked(sheet.tags.root.add("P", language=main)):
+            for line, style, size in broken:
+                colour = GREY if size < 9 else BLACK
+                sheet.words(x + 14, y, line, size, style=style, colour=colour)
+                y -= step if size > 9 else 12
+        with sheet.artifact():
+            sheet.put(f"0.1 0.17 0.3 RG 1.6 w {x + 1:.2f} {top:.2f} m {x + 1:.2f} {top - height:.2f} l S")
+
+    return Drawing(height, paint, after=10, text=max(names, titles, key=len))
+
+
+def both_texts(letter: Printed, by_language: Mapping[str, Any] | None) -> str:
+    """The texts in the letter's languages on one line."""
+    return " / ".join(text for _, text in letter.said(by_language))

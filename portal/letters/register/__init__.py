@@ -1,0 +1,1 @@
+"""What followed an issued letter."""

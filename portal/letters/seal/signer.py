@@ -1,0 +1,319 @@
+"""The association's seal on a PDF: PAdES certification signature, nothing may be changed afterwards.
+
+The seal is an incremental update: the sealed file begins with the very bytes that were given, and
+the update holds the signature and nothing else (no new metadata), so that a reader can tell the
+letter from its seal. With a time-stamp authority (`portal.letters.seal.timestamps`) it is PAdES B-T, else B-B.
+The signature field is invisible: a visible widget is not possible in a tagged PDF/UA file without
+breaking it. The key is in a PKCS#12 file, or in a token (`portal.letters.seal.pkcs11_signer`).
+"""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import os
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+from asn1crypto import keys as asn1_keys
+from asn1crypto import x509 as asn1_x509
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
+from cryptography.hazmat.primitives.serialization import pkcs12
+from cryptography.x509.oid import NameOID
+from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
+from pyhanko.sign.fields import MDPPerm, SigFieldSpec, SigSeedSubFilter
+from pyhanko.sign.signers import PdfSignatureMetadata, PdfSigner, SimpleSigner
+from pyhanko_certvalidator.registry import SimpleCertificateStore
+
+from portal.audit.keys import write_whole
+from portal.core.i18n.dates import on
+from portal.core.i18n.messages import Sentence, say
+from portal.letters.seal import asn1_preload
+from portal.letters.seal.timestamps import Authority
+
+asn1_preload.ready()
+
+FIELD: Final = "Seal"
+SELF_MADE: Final = "SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE"
+"""What the certificate of a self-made CA says in the place where a name stands (64 characters at most)."""
+
+
+class BadSealKey(Exception):  # noqa: N818 - it reads as what happened
+    """The seal's key or its certificate is missing or cannot be used; says why, and what to do."""
+
+    def __init__(self, sentence: Sentence) -> None:
+        super().__init__(str(sentence))
+        self.sentence = sentence
+
+
+def _nothing() -> None:
+    """A key that is nowhere but in memory is where it was."""
+
+
+@dataclass(frozen=True)
+class Sealer:
+    """A key that seals, with its certificate and the chain above it."""
+
+    certificate_der: bytes
+    chain_der: tuple[bytes, ...]
+    signer: Any
+    """pyHanko's signer; nobody else looks inside."""
+    look: Callable[[], None] = _nothing
+    """Raises `BadSealKey` if the key is not (any more) where the installation takes it from."""
+
+    def __post_init__(self) -> None:
+        """Read the certificate to its end: asn1crypto does so late, and threads that meet in it fail."""
+        _ = self.signer.signing_cert.native
+
+    @property
+    def subject(self) -> str:
+        """The certificate's subject (RFC 4514)."""
+        return self._certificate.subject.rfc4514_string()
+
+    @property
+    def fingerprint(self) -> str:
+        """``sha256:`` of the DER certificate."""
+        return "sha256:" + hashlib.sha256(self.certificate_der).hexdigest()
+
+    @property
+    def self_made(self) -> bool:
+        """Whether the certificate is one of `make_self_made_ca`."""
+        names = self._certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
+        return any(name.value == SELF_MADE for name in names)
+
+    @property
+    def not_after(self) -> datetime:
+        """Until when the certificate is valid (UTC)."""
+        return self._certificate.not_valid_after_utc
+
+    def problem(self, at: datetime) -> Sentence | None:
+        """Why nothing can be sealed at *at* (aware); None if it can be."""
+        if at > self.not_after:
+            return say(
+                "The seal’s certificate expired on %(day)s. Whoever runs the portal has to set a new one.",
+                day=on(self.not_after.date()),
+            )
+        try:
+            self.look()
+        except BadSealKey as error:
+            return error.sentence
+        return None
+
+    def pem(self) -> str:
+        """What is published: the seal's certificate first, then the chain."""
+        return "".join(
+            x509.load_der_x509_certificate(der).public_bytes(serialization.Encoding.PEM).decode()
+            for der in (self.certificate_der, *self.chain_der)
+        )
+
+    @property
+    def _certificate(self) -> x509.Certificate:
+        return x509.load_der_x509_certificate(self.certificate_der)
+
+
+# --- keys -----------------------------------------------------------------------------------------
+
+
+def make_self_made_ca(folder: Path, association_name: str, *, passphrase: str, at: datetime) -> Path:
+    """Make ``seal.p12`` and ``seal.pem`` in *folder* and give the path of the first; keep what is there.
+
+    For laptops, demos and rehearsals. The root's own key is thrown away: nobody can ever issue a
+    second certificate under it. RSA 3072 for the seal, because every PDF reader knows it.
+    """
+    p12, pem = folder / "seal.p12", folder / "seal.pem"
+    if p12.exists():
+        return p12
+    folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+    root_key, seal_key = ec.generate_private_key(ec.SECP384R1()), rsa.generate_private_key(65537, 3072)
+    root_name = _subject(association_name, "SELF-MADE ROOT / NOT A QUALIFIED CERTIFICATE")
+    root = _certificate(root_name, root_key.public_key(), root_name, root_key, at, is_ca=True)
+    seal = _certificate(
+        _subject(association_name, SELF_MADE), seal_key.public_key(), root_name, root_key, at, is_ca=False
+    )
+    sealed = pkcs12.serialize_key_and_certificates(
+        b"seal", seal_key, seal, [root], serialization.BestAvailableEncryption(passphrase.encode())
+    )
+    try:
+        handle = os.open(p12, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    except FileExistsError:  # another process of the same start was first
+        return p12
+    with os.fdopen(handle, "wb") as file:
+        file.write(sealed)
+    pem.write_bytes(b"".join(one.public_bytes(serialization.Encoding.PEM) for one in (seal, root)))
+    return p12
+
+
+def change_passphrase(p12: Path, old: str, new: str) -> None:
+    """Have a self-made key's file open with *new* where it opened with *old*; else leave it alone."""
+    try:
+        found = pkcs12.load_pkcs12(p12.read_bytes(), old.encode())
+    except ValueError:
+        return
+    assert isinstance(found.key, rsa.RSAPrivateKey)  # as `make_self_made_ca` made it
+    assert found.cert is not None
+    sealed = pkcs12.serialize_key_and_certificates(
+        b"seal", found.key, found.cert.certificate, [one.certificate for one in found.additional_certs],
+        serialization.BestAvailableEncryption(new.encode()),
+    )  # fmt: skip
+    write_whole(p12, sealed, 0o600, replace=True)
+
+
+def load_sealer(p12: Path, passphrase: str) -> Sealer:
+    """The sealer in a PKCS#12 file. Raises `BadSealKey`."""
+    _require(p12)
+    try:
+        bundle = pkcs12.load_pkcs12(p12.read_bytes(), passphrase.encode())
+    except OSError as error:
+        raise BadSealKey(say("The seal’s file %(path)s cannot be read.", path=p12)) from error
+    except ValueError as error:
+        raise BadSealKey(
+            say(
+                "The seal’s file %(path)s cannot be opened: it is no PKCS#12 file, or "
+                "RENSHO_SEAL_PASSPHRASE is not its passphrase.",
+                path=p12,
+            )
+        ) from error
+    if bundle.cert is None or bundle.key is None:
+        raise BadSealKey(say("The seal’s file %(path)s holds no key with its certificate.", path=p12))
+    certificate = _der(bundle.cert.certificate)
+    chain = tuple(_der(one.certificate) for one in bundle.additional_certs)
+    return Sealer(certificate, chain, _signer(bundle.key, certificate, chain), partial(_require, p12))
+
+
+class _OpenSigner(SimpleSigner):
+    """Signs with the RSA key that was proved sound when its file was opened.
+
+    pyHanko would read and prove it anew, twice for each seal, which takes far longer than the rest.
+    """
+
+    key: Any
+
+    def sign_raw(self, data: bytes, digest_algorithm: str) -> bytes:
+        if self.get_signature_mechanism_for_digest(digest_algorithm)["algorithm"].native != "sha256_rsa":
+            return super().sign_raw(data, digest_algorithm)
+        return bytes(self.key.sign(data, padding.PKCS1v15(), hashes.SHA256()))
+
+
+def _signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigner:
+    """What pyHanko signs with. It could open the file itself: a second time, as long as the first."""
+    plain = key.private_bytes(
+        serialization.Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    )
+    store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # pyHanko is half typed
+    store.register_multiple(asn1_x509.Certificate.load(one) for one in chain)
+    signer = _OpenSigner(
+        signing_cert=asn1_x509.Certificate.load(certificate),
+        signing_key=asn1_keys.PrivateKeyInfo.load(plain),
+        cert_registry=store,
+    )
+    signer.key = key
+    return signer
+
+
+def _require(p12: Path) -> None:
+    if not p12.is_file():
+        raise BadSealKey(say("The seal’s file %(path)s is not there.", path=p12))
+
+
+def _der(certificate: x509.Certificate) -> bytes:
+    return certificate.public_bytes(serialization.Encoding.DER)
+
+
+def _subject(association_name: str, common_name: str) -> x509.Name:
+    return x509.Name(
+        [
+            # RFC 5280 appendix A.1: at most 64 characters each
+            x509.NameAttribute(NameOID.ORGANIZATION_NAME, association_name[:64]),
+            x509.NameAttribute(NameOID.COMMON_NAME, common_name),
+        ]
+    )
+
+
+def _certificate(
+    subject: x509.Name,
+    public_key: rsa.RSAPublicKey | ec.EllipticCurvePublicKey,
+    issuer: x509.Name,
+    issuer_key: ec.EllipticCurvePrivateKey,
+    at: datetime,
+    *,
+    is_ca: bool,
+) -> x509.Certificate:
+    usage = x509.KeyUsage(
+        digital_signature=not is_ca,
+        content_commitment=not is_ca,
+        key_encipherment=False,
+        data_encipherment=False,
+        key_agreement=False,
+        key_cert_sign=is_ca,
+        crl_sign=is_ca,
+        encipher_only=False,
+        decipher_only=False,
+    )
+    return (
+        x509.CertificateBuilder()
+        .subject_name(subject)
+        .issuer_name(issuer)
+        .public_key(public_key)
+        .serial_number(x509.random_serial_number())
+        .not_valid_before(at - timedelta(days=1))
+        .not_valid_after(at + timedelta(days=3650))
+        .add_extension(x509.BasicConstraints(is_ca, None), critical=True)
+        .add_extension(usage, critical=True)
+        .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
+        .add_extension(
+            x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()), critical=False
+        )
+        .sign(issuer_key, hashes.SHA384())
+    )
+
+
+# --- sealing --------------------------------------------------------------------------------------
+
+
+class Update(IncrementalPdfFileWriter):
+    """An update that leaves the document's metadata as they are: they are part of what is sealed."""
+
+    def _update_meta(self) -> None:
+        """Nothing: by default a new modification date and producer would be written here."""
+
+
+class _DatedSigner(PdfSigner):
+    """A signer that claims the time it is told, so that letter, log and seal say the same one."""
+
+    at: datetime
+
+    def init_signing_session(self, pdf_out: Any, existing_fields_only: bool = False) -> Any:
+        session = super().init_signing_session(pdf_out, existing_fields_only)
+        session.system_time = self.at
+        return session
+
+
+def seal_pdf(
+    pdf: bytes, sealer: Sealer, *, reason: str, at: datetime, authority: Authority | None = None
+) -> bytes:
+    """*pdf* with the seal appended: a certification signature (DocMDP "no changes") over the whole file.
+
+    *at* (aware) is the claimed time of signing. With an *authority* the seal carries its time stamp;
+    raises `portal.letters.seal.timestamps.NoTimestamp` if it does not give one.
+    """
+    metadata = PdfSignatureMetadata(
+        field_name=FIELD,
+        md_algorithm="sha256",
+        subfilter=SigSeedSubFilter.PADES,
+        certify=True,
+        docmdp_permissions=MDPPerm.NO_CHANGES,
+        reason=reason,
+    )
+    signer = _DatedSigner(
+        metadata, sealer.signer, timestamper=authority, new_field_spec=SigFieldSpec(FIELD, box=None)
+    )
+    signer.at = at
+    output = io.BytesIO()
+    signer.sign_pdf(Update(io.BytesIO(pdf)), output=output)
+    return output.getvalue()

@@ -1,0 +1,41 @@
+"""Whether the register of letters says what the log says: for a database that was put back."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Act
+from portal.core.digest import digest_of
+from portal.core.i18n.messages import Sentence, say
+from portal.letters.models import Edition, Issue
+from portal.letters.verification.steps import ISSUED
+
+
+def problems(session: Session, act: Act) -> Iterator[Sentence]:
+    """The editions whose file, schedule or record is not the one that was logged when it was issued."""
+    query = sa.select(Edition, Issue.reference).join(Issue, Issue.id == Edition.issue_id)
+    for edition, reference in session.execute(query.execution_options(yield_per=20)).tuples():
+        position = log.position_of(session, ISSUED, edition.issue_id)
+        entry = None if position is None else log.open_entry(session, act, position=position)
+        told = json.loads(entry.data)["payload"]["editions"].get(edition.edition) if entry else None
+        found = {
+            "file": edition.file_digest,
+            "projection": digest_of(edition.projection),
+            "schedule": edition.schedule_digest,
+        }
+        if told != found:
+            yield say(
+                "The log knows another letter than %(reference)s, %(edition)s edition.",
+                reference=reference,
+                edition=edition.edition,
+            )
+
+
+def count(session: Session) -> int:
+    """How many letters are sealed."""
+    return session.scalar(sa.select(sa.func.count(sa.distinct(Edition.issue_id)))) or 0

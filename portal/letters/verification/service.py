@@ -1,0 +1,301 @@
+"""Checking a file with this installation's register, keys and proofs; and the installation's own health."""
+
+from __future__ import annotations
+
+import logging
+import tempfile
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import integrity, log
+from portal.core import errors
+from portal.core.actor import Act, system_act
+from portal.core.errors import NotFound, Refused
+from portal.core.i18n.messages import Sentence, say
+from portal.identity.rate_limits import enter, limits
+from portal.jobs import queue
+from portal.letters import service
+from portal.letters.installation import House
+from portal.letters.register.withdrawals import Withdrawn
+from portal.letters.service import RegisterEntry
+from portal.letters.verification.signature import certificates_in
+from portal.letters.verification.steps import ARCHIVED, ISSUED
+from portal.letters.verification.verifier import (
+    SECONDS,
+    Verdict,
+    check_register,
+    step_title,
+    verify_in_subprocess,
+)
+
+EXPIRY_WARNING = timedelta(days=30)
+MAX_UPLOAD = 48 << 20
+"""Bytes that a stranger may send to be checked."""
+PATIENCE = 2.0
+"""Seconds that a check waits for the one before it."""
+UNKNOWN_SECONDS = 8
+"""Processor time for a file that the register does not know: it is no letter, and the steps only say why."""
+_one_check = threading.BoundedSemaphore(1)
+
+
+class Busy(Refused):
+    """Another file is being checked by this process; to be tried again."""
+
+    status = 503
+    code = "busy"
+
+    def __init__(self) -> None:
+        super().__init__(say("Many files are being checked now; try again in a minute."))
+
+
+@dataclass(frozen=True)
+class Checked:
+    """A verdict and, where the register knows the file, what it knows."""
+
+    verdict: Verdict
+    entry: RegisterEntry | None
+
+    @property
+    def genuine(self) -> bool:
+        return self.verdict.genuine
+
+    @property
+    def withdrawn(self) -> Withdrawn:
+        """Who withdrew since the letter got its number, as far as the register was asked."""
+        return self.entry.withdrawn if self.entry else Withdrawn()
+
+    def lines(self, language: str) -> Iterator[str]:
+        """The verdict for a terminal."""
+        marks = {"passed": "ok ", "failed": "NO ", "not_possible": " - "}
+        yield self.verdict.sentence.render(language)
+        if self.entry and (later := self.entry.successor):
+            yield say("See %(reference)s, which has taken its place.", reference=later).render(language)
+        facts = self.verdict.facts
+        for key in ("reference", "edition", "date", "total", "sha256", "signer", "signed_at", "reason"):
+            if facts.get(key) is not None:
+                yield f"  {key}: {facts[key]}"
+        if self.entry and self.entry.copy:
+            yield self.entry.copy.sentence.render(language)
+        if self.withdrawn.total:
+            yield self.withdrawn.sentence.render(language)
+            for one in self.withdrawn.named:
+                yield f"  {one.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(one.names.values()))}"
+        if self.entry:
+            yield from (said.render(language) for said in self.entry.sequel.sentences())
+        for step in self.verdict.steps:
+            title, seen = step_title(step.name).render(language), step.sentence.render(language)
+            yield f"  {marks[step.outcome.value]} {title}: {seen}"
+
+    def as_json(self, language: str) -> dict[str, Any]:
+        """The verdict for a program."""
+        return {
+            "genuine": self.genuine,
+            "finding": self.verdict.finding.value,
+            "sentence": self.verdict.sentence.render(language),
+            "facts": dict(self.verdict.facts),
+            "superseded_by": self.entry.successor if self.entry else None,
+            "archival_copy": self.entry.copy.number if self.entry and self.entry.copy else None,
+            "withdrawn_since": self.withdrawn.as_json() if self.entry else None,
+            "since": self.entry.sequel.as_json() if self.entry else None,
+            "steps": [
+                {
+                    "name": one.name.value,
+                    "outcome": one.outcome.value,
+                    "sentence": one.sentence.render(language),
+                }
+                for one in self.verdict.steps
+            ],
+        }
+
+
+def _register(digest: str) -> RegisterEntry | None:
+    return db.read(lambda session, _act: service.register_lookup(session, digest), system_act_now())
+
+
+def system_act_now() -> Act:
+    """The portal's own act, now."""
+    from datetime import UTC, datetime
+
+    return system_act(datetime.now(UTC))
+
+
+def throttle(session: Session, act: Act, limit: str = "verify") -> None:
+    """Count one check of this corner of the network. Raises `TooMany`."""
+    enter(session, act, limits=limits(limit, act))
+
+
+def count_check(act: Act, limit: str = "verify") -> None:
+    """Count one check, as `throttle` does, where that can be written down. Raises `TooMany`.
+
+    A database that takes nothing (its disk is full, its standby gone) is no reason to tell nobody whether a
+    letter is genuine.
+    """
+    try:
+        db.run(throttle, act, limit)
+    except (DBAPIError, errors.Busy):
+        logging.getLogger(__name__).exception("a check is not counted")
+
+
+def look_up(act: Act, reference: str) -> RegisterEntry | None:
+    """What a reference alone tells (`service.by_reference`). Raises `TooMany`.
+
+    A published letter is everybody's, and may be in the news; trying other numbers is counted.
+    """
+    entry = db.read(lambda session, _act: service.by_reference(session, reference), act)
+    if entry is None or not entry.is_published:
+        count_check(act, "reference")
+    return entry
+
+
+def check_upload(data: bytes, *, house: House) -> Checked:
+    """The verdict on an uploaded file. Bytes that are registered are answered from the register.
+
+    Everything else is parsed in a process of its own with limits, and deleted when that ends; one at a
+    time, because each may take hundreds of megabytes and many seconds. Raises `Busy`.
+    """
+    from portal.core.digest import digest_bytes
+
+    digest = digest_bytes(data)
+    entry = _register(digest)
+    known = check_register(digest, lambda _digest: entry)
+    if known is not None:
+        return Checked(known, entry)
+    if not _one_check.acquire(timeout=PATIENCE):
+        raise Busy
+    try:
+        return _check_stranger(data, house=house)
+    finally:
+        _one_check.release()
+
+
+def _check_stranger(data: bytes, *, house: House) -> Checked:
+    with tempfile.TemporaryDirectory(prefix="rensho-check-") as folder:
+        path = Path(folder) / "upload"
+        path.write_bytes(data)
+        return check_file(path, house=house)
+
+
+def check_file(
+    path: Path,
+    *,
+    house: House,
+    offline: bool = False,
+    certificate: str | None = None,
+    vkey: str | None = None,
+    proof: str | None = None,
+) -> Checked:
+    """Every step on the file at *path*. Certificate (PEM) and key default to this installation's.
+
+    With *offline* the register is not asked, and proof, certificate and key are only those given.
+    """
+    if offline:
+        return check_file_offline(path, certificate=certificate, vkey=vkey, proof=proof)
+    from portal.core.digest import digest_bytes
+
+    data = path.read_bytes()
+    entry = _register(digest_bytes(data))
+    if entry is not None and entry.copy is not None:
+        return _letter_in(path, entry, entry.copy.within, house=house)
+    verdict = verify_in_subprocess(
+        path,
+        certificate_pem=certificate
+        or (seal_of(entry.projection, lambda: data, house) if entry else house.sealer.pem()),
+        log_vkey=vkey or (entry.projection["log"]["vkey"] if entry else house.log_key.vkey),
+        proof_text=proof or (_proof(entry.issue_id) if entry else None),
+        register=_register,
+        seconds=SECONDS if entry else UNKNOWN_SECONDS,
+    )
+    return Checked(verdict, entry)
+
+
+def check_file_offline(
+    path: Path, *, certificate: str | None, vkey: str | None, proof: str | None
+) -> Checked:
+    """Verify the file at *path* with only the given certificate (PEM), log key and proof."""
+    verdict = verify_in_subprocess(
+        path, certificate_pem=certificate, log_vkey=vkey, proof_text=proof, register=None
+    )
+    return Checked(verdict, None)
+
+
+def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: House) -> str:
+    """The certificates (PEM) that a registered letter is checked with; *read* gives its file.
+
+    Those of today; or those in the letter, where the seal's key was another one when it was sealed.
+    """
+    if projection["seal"]["fingerprint"] == house.sealer.fingerprint:
+        return house.sealer.pem()
+    return certificates_in(read())
+
+
+def _letter_in(path: Path, entry: RegisterEntry, size: int, *, house: House) -> Checked:
+    """The steps on the letter that an archival copy begins with: the register has the copy as a whole."""
+    with tempfile.TemporaryDirectory(prefix="rensho-check-") as folder:
+        letter = Path(folder) / "letter"
+        with path.open("rb") as file:
+            letter.write_bytes(file.read(size))
+        return Checked(check_file(letter, house=house).verdict, entry)
+
+
+def _proof(issue_id: str) -> str | None:
+    try:
+        return db.read(lambda session, _act: proof_of(session, issue_id), system_act_now())
+    except NotFound:
+        return None
+
+
+def proof_of(session: Session, issue_id: str, *, copy: int = 0) -> str:
+    """The log proof of an issue, or of its *copy*-th archival copies, as text.
+
+    That of an issue is signed by the key that its record names, even if the log has another one by now.
+    Raises `NotFound` until a checkpoint covers it (some seconds).
+    """
+    if copy:
+        found = log.proof_for(session, ARCHIVED, service.archived_subject(issue_id, copy))
+    else:
+        found = log.proof_for(session, ISSUED, issue_id, vkey=service.log_key_of(session, issue_id))
+    if found is None:
+        raise NotFound(
+            say("The log has not been signed since the letter was issued; try again in a few seconds.")
+        )
+    return found.text()
+
+
+def seal_health(house: House, at: datetime) -> list[tuple[bool, Sentence]]:
+    """Whether the seal can be used at *at* and for how long: each finding with whether it is good."""
+    problem, left = house.sealer.problem(at), house.sealer.not_after - at
+    if problem is not None:
+        return [(False, problem)]
+    findings = [(True, say("The seal’s certificate is valid for %(n)s more days.", n=left.days))]
+    if left < EXPIRY_WARNING:
+        findings = [(False, say("The seal’s certificate expires in %(n)s days.", n=left.days))]
+    if house.sealer.self_made:
+        told = say(
+            "No certificate authority vouches for the seal’s certificate; fine for trying out, not for real "
+            "letters."
+        )
+        findings.append((True, told))
+    return findings
+
+
+def health(session: Session, act: Act, *, house: House) -> list[tuple[bool, Sentence]]:
+    """What `rensho doctor` reports: each finding with whether it is good."""
+    findings: list[tuple[bool, Sentence]] = []
+    checked = integrity.check(session, house.log_key)
+    if checked.is_sound:
+        findings.append((True, say("The log is whole: %(n)s entries.", n=log.size(session))))
+    findings += [(False, problem) for problem in checked.problems]
+    findings += seal_health(house, act.at)
+    findings += [
+        (False, say("Work in the background fails: %(job)s", job=job))
+        for job in queue.in_trouble(session, act)
+    ]
+    return findings

@@ -1,0 +1,6 @@
+"""Pages for issuing, downloading and verifying letters. Importing a module adds its routes to the blueprint."""
+
+from portal.letters.views import letterhead, letters
+from portal.letters.views.base import bp
+
+__all__ = ["bp", "letterhead", "letters"]

@@ -1,0 +1,70 @@
+"""The page on which the association gives its logo and the picture of its seal."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from flask import Response, render_template
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from flask_wtf.file import FileField
+from wtforms import BooleanField
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import say
+from portal.letters import letterhead
+from portal.letters.views.base import bp, house
+from portal.members import service as members
+from portal.web.access import Form, current_act, route
+from portal.web.responses import done
+
+
+class LetterheadForm(Form):
+    """New pictures, and which of the present ones no longer stand on letters."""
+
+    logo = FileField(_l("Logo"))
+    no_logo = BooleanField(_l("Letters have no logo any more."))
+    stamp = FileField(_l("Picture of the association’s seal"))
+    no_stamp = BooleanField(_l("Letters have no picture of the seal any more."))
+
+    @property
+    def given(self) -> dict[str, bytes]:
+        """The files that were chosen, by part."""
+        return {part: self[part].data.read() for part in letterhead.SIZES if self[part].data}
+
+    @property
+    def removed(self) -> frozenset[str]:
+        """The parts that were ticked away."""
+        return frozenset(part for part in letterhead.SIZES if self[f"no_{part}"].data)
+
+
+@route(bp, "/association/letterhead", Permission.association_edit, methods=("GET", "POST"))
+def head() -> ResponseReturnValue:
+    """Logo and seal, as they are printed on letters."""
+    act, form = current_act(), LetterheadForm()
+    problems: Sequence[Problem] = ()
+    if form.validate_on_submit():
+        given = form.given
+        try:
+            db.run(
+                letterhead.change, act, given=given, removed=form.removed - set(given), files=house().files
+            )
+        except Invalid as error:
+            problems = error.problems
+        else:
+            return done(say("Letters are now printed with this."), "letters.head")
+    association = db.read(lambda session, _act: members.association(session), act)
+    pictures = association.pictures
+    page = render_template(
+        "letters/head.html", form=form, problems=problems, pictures=pictures, shown=letterhead.shown(pictures)
+    )
+    return page, 422 if form.errors or problems else 200
+
+
+@route(bp, "/association/letterhead.png", Permission.member_read)
+def head_picture() -> ResponseReturnValue:
+    """Logo and seal, as they are printed."""
+    data = db.read(letterhead.picture, current_act(), files=house().files)
+    return Response(data, mimetype="image/png")

@@ -1,0 +1,287 @@
+"""Pages of the issued letter: issuing, downloading, and checking by anyone."""
+
+from __future__ import annotations
+
+import io
+import json
+
+from flask import Response, redirect, render_template, request, send_file, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from flask_wtf.file import FileField, FileRequired
+from wtforms import SelectField, StringField, TextAreaField
+from wtforms.validators import DataRequired, Length
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.errors import Invalid, NotFound, Problem, ProofNeeded, Refused
+from portal.core.i18n.messages import say
+from portal.identity.views.login import keep_problems
+from portal.letters import service, supplements
+from portal.letters.bundles import tasks as bundle_tasks
+from portal.letters.issuance import preview
+from portal.letters.issuance import service as issuance
+from portal.letters.record import images
+from portal.letters.register import withdrawals
+from portal.letters.verification import service as verification
+from portal.letters.views.base import bp, house
+from portal.tasks import service as tasks
+from portal.web.access import Form, ProofForm, current_act, public, route
+from portal.web.responses import done
+
+
+class IssueForm(ProofForm):
+    """Issue the carried letter."""
+
+    permission = Permission.letter_issue
+
+
+class WithdrawForm(ProofForm):
+    """Withdraw an issued letter."""
+
+    permission = Permission.letter_withdraw
+    reason = TextAreaField(
+        _l("Why it no longer stands"),
+        validators=[
+            DataRequired(_l("Say why the letter is withdrawn; whoever checks it will read this.")),
+            Length(max=2000),
+        ],
+    )
+    successor = SelectField(_l("The letter that takes its place"), default="", validate_choice=False)
+
+
+class VerifyForm(Form):
+    """A file to check."""
+
+    file = FileField(_l("The letter’s PDF"), validators=[FileRequired(_l("Choose the PDF first."))])
+
+
+class ReferenceForm(Form):
+    """A reference to look up."""
+
+    class Meta(Form.Meta):
+        csrf = False  # a plain GET that changes nothing
+
+    reference = StringField(_l("Reference"), validators=[Length(max=40)])
+
+
+# --- before it is issued --------------------------------------------------------------------------
+
+
+@route(bp, "/rounds/<round_id>/draft/<edition>", Permission.countersignature_read, methods=("GET", "POST"))
+def draft(round_id: str, edition: str) -> ResponseReturnValue:
+    """The letter as it would look now (PDF); a long one is asked for, and set by the worker."""
+    act = current_act()
+    if request.method == "POST":
+        errand_id = db.run(preview.ask, act, round_id=round_id, edition=edition)
+        return redirect(url_for("errands.show", errand_id=errand_id), 303)
+    works = db.read(preview.works_listed, act, round_id=round_id)
+    if works > preview.AT_ONCE:
+        return render_template("letters/draft.html", round_id=round_id, edition=edition, works=works)
+    made = preview.draft(act, round_id=round_id, edition=edition, house=house())
+    return send_file(
+        io.BytesIO(made.pdf),
+        mimetype=preview.MIMETYPE,
+        as_attachment=True,
+        download_name=made.name,
+        max_age=0,
+    )
+
+
+# --- issuing --------------------------------------------------------------------------------------
+
+
+@route(bp, "/letters/<letter_id>/issue", Permission.letter_issue, methods=("GET", "POST"))
+def reserve(letter_id: str) -> ResponseReturnValue:
+    """Issue a carried and countersigned letter: asks once, then reserves; the worker seals."""
+    form = IssueForm().binds(letter_id)
+    problem = None
+    if form.validate_on_submit():
+        try:
+            view = db.run(issuance.reserve, form.prove(), letter_id=letter_id, house=house())
+        except (ProofNeeded, Invalid) as error:
+            problem = error.sentence
+        else:
+            return done(
+                say("The letter has its number. It is being sealed."), "letters.show", issue_id=view.id
+            )
+    existing = db.read(lambda s, _a: service.issue_of_letter(s, letter_id), current_act())
+    if existing is not None and request.method == "GET":
+        return done(say("This letter is issued."), "letters.show", issue_id=existing.id)
+    preview = db.read(issuance.preview, current_act(), letter_id=letter_id)
+    return render_template(
+        "letters/reserve.html", form=form, preview=preview, problem=problem
+    ), 422 if problem else 200
+
+
+@route(bp, "/issues/<issue_id>", Permission.issue_read)
+def show(issue_id: str) -> ResponseReturnValue:
+    """An issued letter: how far it is, its editions, its files."""
+    return _show(issue_id, WithdrawForm().binds(issue_id))
+
+
+def _show(issue_id: str, form: WithdrawForm, problems: tuple[Problem, ...] = ()) -> str:
+    act = current_act()
+    issue = db.read(service.issue, act, issue_id)
+    editions = [one for one in issue.editions if db.read(service.may_read, act, issue_id, one.edition)]
+    sealing = db.read(lambda s, _a: tasks.by_key(s, issuance.seal_key(issue_id)), act)
+    gone, holds = db.read(withdrawals.departures, act, issue_id=issue_id) if act.is_staff else ((), True)
+    if act.may(Permission.letter_withdraw) and (later := db.read(service.successors, act, issue_id=issue_id)):
+        form.successor.choices = [("", _l("No other letter")), *((one, one) for one in later)]
+    return render_template(
+        "letters/show.html", issue=issue, editions=editions, withdraw=form, problems=problems, gone=gone,
+        holds=holds, **(_since(issue_id) if issue.editions else {}),
+        sealing=sealing if issue.state == "reserved" else None, now=act.at,
+    )  # fmt: skip
+
+
+def _since(issue_id: str) -> dict[str, object]:
+    """What came after a sealed letter; a member is told what the public is."""
+    act = current_act()
+    page = db.read(service.as_if_published, act, issue_id=issue_id)
+    return {
+        "embargo": page.embargo,
+        "sequel": db.read(service.sequel, act, issue_id=issue_id, name="addressee")
+        if act.is_staff
+        else page.sequel,
+        "named": act.may(Permission.name_withdraw) and db.read(supplements.is_named, act, issue_id=issue_id),
+    }
+
+
+@route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))
+def publish(issue_id: str) -> ResponseReturnValue:
+    """Put the public edition on the public page."""
+    issue = db.run(service.publish, current_act(), issue_id=issue_id)
+    return done(
+        say("%(reference)s is published.", reference=issue.reference), "letters.show", issue_id=issue_id
+    )
+
+
+@route(bp, "/issues/<issue_id>/withdraw", Permission.letter_withdraw, methods=("POST",))
+def withdraw(issue_id: str) -> ResponseReturnValue:
+    """Say in the register that the letter no longer stands."""
+    form = WithdrawForm().binds(issue_id)
+    if not form.validate_on_submit():
+        return _show(issue_id, form), 422
+    try:
+        issue = db.run(
+            service.withdraw,
+            form.prove(),
+            issue_id=issue_id,
+            reason=form.reason.data,
+            successor=form.successor.data or "",
+        )
+    except NotFound:
+        raise
+    except Invalid as error:
+        return _show(issue_id, form, keep_problems(form, error)), 422
+    except Refused as error:
+        return _show(issue_id, form, (Problem("", error.sentence),)), error.status
+    said = say("%(reference)s is withdrawn.", reference=issue.reference)
+    if issue.successor:
+        said = say("This letter was superseded by a later one.")
+    return done(said, "letters.show", issue_id=issue_id)
+
+
+@route(bp, "/issues/<issue_id>/<edition>/<kind>", Permission.issue_read)
+def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
+    """A file of an edition: ``letter.pdf``, ``record.json``, ``schedule.csv``, ``proof``.
+
+    And of its latest archival copy: ``archival.pdf``, ``archival.proof``.
+    """
+    view, projection = db.read(service.edition, current_act(), issue_id=issue_id, name=edition)
+    reference = projection["reference"]
+    if kind == "letter.pdf":
+        data, mime, name = (
+            house().files.get(view.file_digest),
+            "application/pdf",
+            f"{reference}.{edition}.pdf",
+        )
+    elif kind == "archival.pdf" and view.copy:
+        data, mime = house().files.get(view.copy.file_digest), "application/pdf"
+        name = f"{reference}.{edition}.archival.pdf"
+    elif kind == "archival.proof" and view.copy:
+        number = view.copy.number
+        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id, copy=number), current_act())
+        data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.archival.tlog-proof"
+    elif kind == "record.json":
+        text = json.dumps(projection, ensure_ascii=False, indent=1)
+        data, mime, name = text.encode(), "application/json", f"{reference}.record.{edition}.json"
+    elif kind == "schedule.csv":
+        data, mime, name = (
+            house().files.get(view.schedule_digest),
+            "text/csv",
+            f"{reference}.schedule.{edition}.csv",
+        )
+    elif kind == "proof":
+        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id), current_act())
+        data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.tlog-proof"
+    else:
+        raise NotFound
+    return send_file(io.BytesIO(data), mimetype=mime, as_attachment=True, download_name=name, max_age=0)
+
+
+@route(bp, "/issues/<issue_id>/certificate.pdf", Permission.record_read)
+def certificate(issue_id: str) -> ResponseReturnValue:
+    """The certificate of approval, for the association's files."""
+    from portal.letters.pdf.certificate import certificate_pdf
+
+    record = db.read(service.full_record_of, current_act(), issue_id)
+    name = f"{record['reference']}.certificate.pdf"
+    return send_file(
+        io.BytesIO(certificate_pdf(record, images.fetched(record, house().files.get))),
+        mimetype="application/pdf",
+        as_attachment=True,
+        download_name=name,
+        max_age=0,
+    )
+
+
+@route(bp, "/issues/<issue_id>/bundle", Permission.issue_read, methods=("POST",))
+def make_bundle(issue_id: str) -> ResponseReturnValue:
+    """Have everything about the letter put together that the reader may have."""
+    errand_id = db.run(bundle_tasks.ask, current_act(), issue_id=issue_id)
+    return redirect(url_for("errands.show", errand_id=errand_id), 303)
+
+
+# --- checking, by anyone --------------------------------------------------------------------------
+
+
+@public(bp, "/verify", methods=("GET", "POST"), most_bytes=verification.MAX_UPLOAD)
+def verify() -> ResponseReturnValue:
+    """Drop a PDF or type the reference; the file never leaves the check."""
+    form = VerifyForm()
+    lookup = ReferenceForm(request.args)
+    checked = None
+    if form.validate_on_submit():
+        act = current_act()
+        verification.count_check(act)
+        checked = verification.check_upload(form.file.data.read(), house=house())
+    reference = (lookup.reference.data or "").strip().upper()
+    entry = verification.look_up(current_act(), reference) if reference else None
+    return render_template(
+        "letters/verify.html", form=form, lookup=lookup, checked=checked, reference=reference, entry=entry
+    ), 422 if form.errors else 200
+
+
+@public(bp, "/verify/<reference>")
+def verify_reference(reference: str) -> ResponseReturnValue:
+    """Where the QR code of a letter leads."""
+    entry = verification.look_up(current_act(), reference)
+    page = render_template(
+        "letters/verify.html", form=VerifyForm(), lookup=ReferenceForm(data={"reference": reference}),
+        checked=None, reference=reference, entry=entry,
+    )  # fmt: skip
+    return page, 200 if entry else 404
+
+
+@public(bp, "/verify/seal.pem")
+def seal_pem() -> ResponseReturnValue:
+    """The seal's certificate, for checking offline."""
+    return Response(house().sealer.pem(), mimetype="application/x-pem-file")
+
+
+@public(bp, "/verify/log.vkey")
+def log_vkey() -> ResponseReturnValue:
+    """The log's verifier key, for checking offline."""
+    return Response(house().log_key.vkey + "\n", mimetype="text/plain")

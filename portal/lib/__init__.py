@@ -1,0 +1,1 @@
+"""Domain-free libraries; import only core and config."""

@@ -1,0 +1,170 @@
+"""A document being drawn, page by page: text, rules and boxes at places, each piece tagged.
+
+Coordinates are points from the lower left corner. The only randomness or clock in a PDF, its
+identifier and dates, comes from what is given: same calls, same bytes.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import zlib
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import lru_cache
+from typing import Any
+
+from reportlab.lib.pagesizes import A4
+from reportlab.pdfbase.pdfdoc import PDFArray, PDFDictionary, PDFName
+from reportlab.pdfgen.canvas import Canvas
+
+from portal.lib.pdf.images import Image
+from portal.lib.pdf.metadata import About, Attachment, Node, Tags, describe, plain_string
+from portal.lib.pdf.text.font_fallback import Family, Run, family, total_width
+from portal.lib.pdf.text.font_subsets import Ink, Stream
+
+Colour = tuple[float, float, float]
+BLACK: Colour = (0.0, 0.0, 0.0)
+GREY: Colour = (0.36, 0.36, 0.38)
+HAIR: Colour = (0.72, 0.72, 0.74)
+
+
+class _Canvas(Canvas):
+    """ReportLab's canvas without the Helvetica it would set on every page, which is never embedded."""
+
+    def _make_preamble(self) -> None:
+        self._preamble = "1 0 0 1 0 0 cm"
+
+
+class Sheet:
+    """One PDF in the making. `finish()` gives the bytes, once."""
+
+    def __init__(self, about: About, size: tuple[float, float] = A4) -> None:
+        self.about = about
+        self.width, self.height = size
+        self.ink = Ink()
+        self.tags = Tags()
+        self.page = 1
+        self._canvas: Any = _Canvas(io.BytesIO(), pagesize=size, invariant=1, pageCompression=1)
+        self._codes: list[str] = []
+        self._contents: list[bytes] = []  # packed, page by page: thousands of them may wait here
+        self._identity = hashlib.sha256()
+        self._attachments: list[Attachment] = []
+        self._pictures: dict[str, Image] = {}
+        self._shown: dict[int, set[str]] = {}
+
+    # -- drawing
+
+    def put(self, operators: str) -> None:
+        """Raw content operators."""
+        self._codes.append(operators)
+
+    def text(self, x: float, y: float, runs: Sequence[Run], size: float, *, colour: Colour = BLACK,
+             extra: float = 0.0) -> None:  # fmt: skip
+        """A set line, its baseline beginning at (x, y)."""
+        self.put(f"{rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
+
+    def words(self, x: float, y: float, text: str, size: float, *, style: Family, align: str = "left",
+              colour: Colour = BLACK) -> float:  # fmt: skip
+        """One line of text; `align` says which point of it is at x. Returns its width in points."""
+        runs = style.runs(text)
+        wide = total_width(runs) * size / 1000
+        left = x - wide if align == "right" else x - wide / 2 if align == "centre" else x
+        self.text(left, y, runs, size, colour=colour)
+        return wide
+
+    def rule(self, x0: float, y: float, x1: float, *, weight: float = 0.5, colour: Colour = BLACK) -> None:
+        """A horizontal rule, an artifact."""
+        self.put(f"/Artifact BMC {rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC")
+
+    def picture(self, x: float, y: float, width: float, height: float, picture: Image, *,
+                part: tuple[float, float] = (0.0, 1.0)) -> None:  # fmt: skip
+        """A picture with its lower left corner at (x, y).
+
+        `part` of its height is shown, from the first to the second fraction counted from its upper edge.
+        """
+        key = picture.digest
+        self._pictures[key] = picture
+        self._shown.setdefault(self.page, set()).add(key)
+        top, bottom = part
+        whole = height / (bottom - top)
+        low = y - whole * (1 - bottom)
+        clip = f"{x:.2f} {y:.2f} {width:.2f} {height:.2f} re W n"
+        place = f"{width:.2f} 0 0 {whole:.2f} {x:.2f} {low:.2f} cm"
+        self.put(f"q {clip} {place} /P{key[:16]} Do Q")
+
+    @contextmanager
+    def marked(self, node: Node) -> Iterator[None]:
+        """What is drawn inside belongs to this element of the structure tree."""
+        self.put(f"/{node.tag} <</MCID {self.tags.mark(self.page, node)}>> BDC")
+        yield
+        self.put("EMC")
+
+    @contextmanager
+    def artifact(self, kind: str = "Layout") -> Iterator[None]:
+        """What is drawn inside is no content: running heads, page numbers, rules."""
+        self.put(f"/Artifact <</Type/{kind}>> BDC")
+        yield
+        self.put("EMC")
+
+    def bookmark(self, title: str, top: float, level: int = 0) -> None:
+        """An entry of the document outline that leads here."""
+        key = hashlib.sha256(f"{self.page} {top:.2f} {title}".encode()).hexdigest()[:16]
+        self._canvas.bookmarkHorizontalAbsolute(key, top)
+        self._canvas.addOutlineEntry(plain_string(title), key, level=level, closed=False)
+
+    def attach(self, attachment: Attachment) -> None:
+        self._attachments.append(attachment)
+
+    def next_page(self) -> None:
+        """Ends the page."""
+        self._canvas._code.append(" ")  # noqa: SLF001 - an empty page would not be written
+        self._canvas.showPage()
+        content = "\n".join(self._codes).encode("ascii")
+        self._identity.update(b"\0" + content if self._contents else content)
+        self._contents.append(zlib.compress(content))
+        self._codes = []
+        self.page += 1
+
+    # -- the end
+
+    def finish(self) -> bytes:
+        """The PDF. Ends the current page if something is on it."""
+        if self._codes:
+            self.next_page()
+        document = self._canvas._doc  # noqa: SLF001 - the document behind the canvas is the product
+        deflated = {"Filter": PDFArray([PDFName("FlateDecode")])}
+        for number, content in enumerate(self._contents, 1):
+            page = document.idToObject[f"Page{number}"]
+            page.__NoDefault__ = [*page.__NoDefault__, "StructParents", "Tabs"]
+            page.Trans = None  # ReportLab writes an empty transition, which PDF/A has no place for
+            page.Contents = document.Reference(Stream(deflated, content, packed=False))
+        drawn = {key: document.Reference(one.stream()) for key, one in sorted(self._pictures.items())}
+        for number, keys in self._shown.items():
+            page = document.idToObject[f"Page{number}"]
+            page.hasImages = True
+            page.XObjects = PDFDictionary({f"P{key[:16]}": drawn[key] for key in sorted(keys)})
+        self.ink.embed(document)
+        self.tags.write(document, len(self._contents))
+        describe(document, self.about, self._attachments)
+        for attachment in self._attachments:
+            self._identity.update(attachment.data)
+        digest = self._identity.hexdigest()[:32].encode()
+        document._ID = b"[<" + digest + b"><" + digest + b">]\n"  # noqa: SLF001 - else ReportLab reads a clock
+        return bytes(document.GetPDFData(self._canvas))
+
+
+@lru_cache(64)
+def rgb(colour: Colour) -> str:
+    """The operands of a colour."""
+    return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
+
+
+def serif(language: str, *, bold: bool = False) -> Family:
+    """The letter's face: Source Serif with 明朝体."""
+    return family("serif-bold" if bold else "serif", language)
+
+
+def sans(language: str) -> Family:
+    """The schedule's face: Source Sans with ゴシック体."""
+    return family("sans", language)

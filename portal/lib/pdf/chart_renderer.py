@@ -1,0 +1,164 @@
+"""A picture on paper: the shapes of `picture` as vectors in a page's content, tagged as one figure."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from portal.lib.charts.shapes import Box, Dot, Label, Line, Picture, Point, Shape
+from portal.lib.pdf.canvas import BLACK, GREY, Colour, Sheet
+from portal.lib.pdf.pagination import Drawing
+from portal.lib.pdf.text.font_fallback import Family
+from portal.lib.pdf.text.outlines import traced
+
+_INK: Final[Colour] = (0.10, 0.17, 0.30)
+_AMBER: Final[Colour] = (0.55, 0.20, 0.0)
+_GREEN: Final[Colour] = (0.05, 0.32, 0.18)
+_FINE: Final[Colour] = (0.80, 0.80, 0.82)
+_PALE: Final[Colour] = (0.90, 0.92, 0.95)
+_WHITE: Final[Colour] = (1.0, 1.0, 1.0)
+
+
+@dataclass(frozen=True)
+class Paint:
+    """How a look is printed: fill and stroke (None: not), weight in units of the picture, dashes."""
+
+    fill: Colour | None = None
+    stroke: Colour | None = None
+    weight: float = 1.0
+    dash: str = ""
+
+
+PAINTS: Final[Mapping[str, Paint]] = {
+    "label": Paint(GREY),
+    "text": Paint(BLACK),
+    "value": Paint(BLACK),
+    "on": Paint(_WHITE),
+    "label-series": Paint(_INK),
+    "label-quorum": Paint(_GREEN),
+    "label-deadline": Paint(_AMBER),
+    "grid": Paint(None, _FINE, 0.75),
+    "axis": Paint(None, GREY, 1.0),
+    "track-line": Paint(None, GREY, 1.5, "3 4"),
+    "series": Paint(None, _INK, 2.5),
+    "quorum": Paint(None, _GREEN, 1.75, "7 4"),
+    "deadline": Paint(None, _AMBER, 1.75, "2 3"),
+    "need": Paint(None, BLACK, 2.5),
+    "hatch": Paint(None, _AMBER, 1.5),
+    "hatch-fine": Paint(None, GREY, 0.75),
+    "area": Paint(_PALE),
+    "track": Paint(_PALE),
+    "fill-have": Paint(_INK, _INK),
+    "fill-other": Paint(_WHITE, _AMBER),
+    "fill-open": Paint(_WHITE, GREY),
+    "fill-out": Paint(_WHITE, GREY, 1.0, "3 2"),
+    "plate": Paint(_WHITE),
+    "point": Paint(_INK),
+    "ring": Paint(None, _INK, 2.0),
+    "empty": Paint(_WHITE, GREY, 1.75),
+    "land": Paint((0.91, 0.91, 0.92)),
+    "land-1": Paint((0.78, 0.84, 0.93), _WHITE, 1.5),
+    "land-2": Paint((0.66, 0.75, 0.89), _WHITE, 1.5),
+    "land-3": Paint((0.52, 0.65, 0.85), _WHITE, 1.5),
+    "based": Paint(None, _AMBER, 3.0),
+    "figure-wide": Paint(BLACK),
+}
+"""Opaque colours only: every picture reads in black and white as well."""
+
+# A circle as four Bézier curves: the handles' length by the radius.
+_HANDLE: Final = 4 / 3 * math.tan(math.pi / 8)
+
+
+def block(picture: Picture, style: Family, width: float, *, language: str, after: float = 8.0) -> Drawing:
+    """The picture as a flow block *width* points wide; its description is the figure's alternative text."""
+    scale = width / picture.width
+    height = picture.height * scale
+
+    def paint(sheet: Sheet, x: float, top: float) -> None:
+        pen = _Pen(sheet, style, x, top, scale)
+        said = picture.said
+        node = sheet.tags.root.add(
+            "Figure", language=language, alternative=f"{said.title}. {said.description}"
+        )
+        node.box = (x, top - height, x + width, top)
+        with sheet.marked(node):
+            sheet.put("q")
+            for shape in picture.shapes:
+                pen.draw(shape)
+            sheet.put("Q")
+
+    return Drawing(height, paint, after=after)
+
+
+@dataclass(frozen=True)
+class _Pen:
+    """Draws shapes with the picture's upper left corner at (left, top), in points."""
+
+    sheet: Sheet
+    style: Family
+    left: float
+    top: float
+    scale: float
+
+    def draw(self, shape: Shape) -> None:
+        if shape.look == "figure-narrow":  # a map's labels for phones
+            return
+        paint = PAINTS[shape.look]
+        if isinstance(shape, Label):
+            self._label(shape, paint)
+        elif isinstance(shape, Box):
+            x, y = self._at((shape.x, shape.y + shape.height))
+            self._path(f"{x} {y} {shape.width * self.scale:.2f} {shape.height * self.scale:.2f} re", paint)
+        elif isinstance(shape, Dot):
+            self._path(self._circle(shape), paint)
+        elif isinstance(shape, Line):
+            self._path(" ".join(self._run(part, closed=shape.closed) for part in shape.parts), paint)
+        else:
+            self._path(traced(shape.data, (self.scale, 0, 0, -self.scale, self.left, self.top)), paint)
+
+    def _at(self, point: Point) -> tuple[str, str]:
+        x, y = point
+        return f"{self.left + x * self.scale:.2f}", f"{self.top - y * self.scale:.2f}"
+
+    def _label(self, label: Label, paint: Paint) -> None:
+        x = self.left + label.x * self.scale
+        y = self.top - label.y * self.scale
+        align = {"start": "left", "middle": "centre", "end": "right"}[label.anchor]
+        colour = paint.fill or BLACK
+        size = label.size * self.scale
+        self.sheet.words(x, y, label.text, size, style=self.style, align=align, colour=colour)
+
+    def _path(self, operators: str, paint: Paint) -> None:
+        if not operators:
+            return
+        state = []
+        if paint.fill:
+            state.append(f"{_rgb(paint.fill)} rg")
+        if paint.stroke:
+            dash = " ".join(f"{float(n) * self.scale:.2f}" for n in paint.dash.split())
+            state.append(f"{_rgb(paint.stroke)} RG {paint.weight * self.scale:.2f} w [{dash}] 0 d")
+        paints = "B" if paint.fill and paint.stroke else "f" if paint.fill else "S"
+        self.sheet.put(f"{' '.join(state)} {operators} {paints}")
+
+    def _run(self, points: Sequence[Point], *, closed: bool) -> str:
+        placed = [" ".join(self._at(point)) for point in points]
+        return " ".join([f"{placed[0]} m", *(f"{one} l" for one in placed[1:]), *(["h"] if closed else [])])
+
+    def _circle(self, dot: Dot) -> str:
+        r, k = dot.radius, dot.radius * _HANDLE
+        x, y = dot.x, dot.y
+        curves = [
+            ((x + r, y + k), (x + k, y + r), (x, y + r)),
+            ((x - k, y + r), (x - r, y + k), (x - r, y)),
+            ((x - r, y - k), (x - k, y - r), (x, y - r)),
+            ((x + k, y - r), (x + r, y - k), (x + r, y)),
+        ]
+        start = " ".join(self._at((x + r, y)))
+        arcs = (" ".join(" ".join(self._at(point)) for point in curve) + " c" for curve in curves)
+        return f"{start} m {' '.join(arcs)} h"
+
+
+def _rgb(colour: Colour) -> str:
+    return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"

@@ -1,0 +1,321 @@
+"""A table drawn straight on the page: linear in its rows, its head repeated on every page.
+
+Platypus tables copy what is left at each page, which makes them quadratic; a schedule of works may
+have 100,000 rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import nullcontext
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+
+from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, Sheet, rgb
+from portal.lib.pdf.metadata import Node
+from portal.lib.pdf.text.font_fallback import Family, family
+from portal.lib.pdf.text.line_breaks import fitted
+
+
+@dataclass(frozen=True, slots=True)
+class Column:
+    """`width` in points, padding included; `align` "left" or "right"."""
+
+    head: str
+    width: float
+    align: str = "left"
+    colour: Colour = BLACK
+
+
+@dataclass(frozen=True, slots=True)
+class Cell:
+    """A cell in another language than the table's, which decides the forms of its characters."""
+
+    text: str
+    language: str
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """A line over the rows that follow, across all columns; repeated where they go on overleaf."""
+
+    title: str
+    note: str = ""
+    language: str = ""
+    """Of the title, where that is not the table's (see `Cell`)."""
+
+
+Row = Sequence[str | Cell]
+
+
+@dataclass(frozen=True, slots=True)
+class Look:
+    """Type size, leading and padding in points.
+
+    `tagged` "cells" gives every cell its own element in the structure tree; "page" gives the rows of a
+    page one in common, for tables too long for the other.
+    """
+
+    style: Family
+    head_style: Family
+    size: float = 8.0
+    leading: float = 10.0
+    pad: float = 2.0
+    gutter: float = 4.0
+    tagged: str = "cells"
+    continued: str = ""
+
+
+@dataclass
+class Table:
+    """Rows and groups under a head; a flow block."""
+
+    columns: Sequence[Column]
+    rows: Sequence[Row | Group]
+    look: Look
+    before: float = 0.0
+    after: float = 0.0
+    keep: bool = False
+    _laid: dict[int, list[list[str]]] = field(default_factory=dict)
+    """The lines of each cell, by row; not of rows whose cells are plain texts that fit, as most do."""
+    _heights: list[float] = field(default_factory=list)
+    _owner: list[int] = field(default_factory=list)
+    _heads: dict[Column, list[str]] = field(default_factory=dict)
+    _node: Node | None = None
+
+    # -- measuring
+
+    def measure(self, width: float) -> list[float]:
+        """Heights of the rows; the first includes the head. Wraps every cell once."""
+        del width  # the columns have their own
+        self._laid, self._heights, self._owner = {}, [], []
+        look, owner = self.look, -1
+        rooms = [(column.width - look.gutter) * 1000 / look.size for column in self.columns]
+        single = look.leading + look.pad * 2
+        for number, row in enumerate(self.rows):
+            if isinstance(row, Group):
+                owner = number
+                title = self._wrap(row.title, self._span() - self._note_width(row), self._style(row))
+                self._laid[number] = [title]
+                self._heights.append(len(title) * look.leading + look.pad * 2 + look.pad * 2)
+            elif self._fits(row, rooms):
+                self._heights.append(single)
+            else:
+                laid = [self._cell(cell, column) for cell, column in zip(row, self.columns, strict=True)]
+                self._laid[number] = laid
+                self._heights.append(max(map(len, laid)) * look.leading + look.pad * 2)
+            self._owner.append(owner)
+        if not self._heights:
+            return []
+        return [self._heights[0] + self._head_height(), *self._heights[1:]]
+
+    def _fits(self, row: Row, rooms: Sequence[float]) -> bool:
+        width = self.look.style.width
+        for cell, room in zip(row, rooms, strict=True):
+            if not isinstance(cell, str) or "\n" in cell or width(cell) > room:
+                return False
+        return True
+
+    def text(self, start: int) -> str:
+        """The longest cell of a row."""
+        row = self.rows[start]
+        cells = [row.title] if isinstance(row, Group) else [self._read(cell)[0] for cell in row]
+        return max(cells, key=len)
+
+    def least(self) -> tuple[int, int]:
+        """A group line never stands alone at a page's foot, nor a last row alone at a head."""
+        count = len(self.rows)
+        return min(count, 3), min(count, 2)
+
+    def again(self, start: int) -> float:
+        if start == 0:
+            return 0.0  # the first row's height has the head in it
+        group = self._goes_on(start)
+        return self._head_height() + (self._group_height(group) if group is not None else 0.0)
+
+    def foot(self, end: int) -> int:
+        """A group line stays with its first two rows, and its last two stay together."""
+        rows, left = self.rows, end
+        if end + 1 < len(rows) and not isinstance(rows[end], Group) and isinstance(rows[end + 1], Group):
+            left -= 1  # or one row of the group would stand alone overleaf
+        if left > 1 and isinstance(rows[left - 2], Group) and not isinstance(rows[left], Group):
+            left -= 1  # or one row of it would stand alone here
+        while left > 0 and isinstance(rows[left - 1], Group):
+            left -= 1
+        return left or end
+
+    def _goes_on(self, start: int) -> Group | None:
+        """The group whose rows go on at `start`, if the row there is not its first line."""
+        owner = self._owner[start]
+        row = self.rows[owner] if 0 <= owner < start else None
+        return row if isinstance(row, Group) else None
+
+    def _group_height(self, group: Group) -> float:
+        title = self._wrap(
+            self._again_title(group), self._span() - self._note_width(group), self._style(group)
+        )
+        return len(title) * self.look.leading + self.look.pad * 4
+
+    def _style(self, group: Group) -> Family:
+        own = self.look.head_style
+        return family(own.style, group.language) if group.language else own
+
+    def _again_title(self, group: Group) -> str:
+        return f"{group.title}  {self.look.continued}".rstrip()
+
+    def _note_width(self, group: Group) -> float:
+        if not group.note:
+            return 0.0
+        return self.look.style.width(group.note) * self.look.size / 1000 + 2 * self.look.gutter
+
+    def _span(self) -> float:
+        return sum(column.width for column in self.columns)
+
+    def _head_height(self) -> float:
+        lines = max(len(self._head(column)) for column in self.columns)
+        return lines * self.look.leading + self.look.pad * 2 + 1
+
+    def _head(self, column: Column) -> list[str]:
+        if column not in self._heads:
+            self._heads[column] = self._wrap(column.head, column.width - self.look.gutter, self.look.style)
+        return self._heads[column]
+
+    def _cell(self, cell: str | Cell, column: Column) -> list[str]:
+        text, style = self._read(cell)
+        return self._wrap(text, column.width - self.look.gutter, style)
+
+    def _read(self, cell: str | Cell) -> tuple[str, Family]:
+        if isinstance(cell, Cell):
+            return cell.text, family(self.look.style.style, cell.language)
+        return cell, self.look.style
+
+    def _wrap(self, text: str, width: float, style: Family) -> list[str]:
+        room = width * 1000 / self.look.size
+        if "\n" not in text and style.width(text) <= room:
+            return [text]
+        return [line for part in text.split("\n") for line in self._wrapped(part, width, style)]
+
+    def _wrapped(self, text: str, width: float, style: Family) -> list[str]:
+        lines = fitted(text, style, self.look.size, width)
+        if len(lines) > 1 and len(lines[-1]) == 1:  # it would not be read as part of the name above it
+            return fitted(text, style, self.look.size, width - 2 * self.look.size)
+        return lines
+
+    # -- drawing
+
+    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+        cells = self.look.tagged == "cells"
+        if self._node is None and cells:
+            self._node = sheet.tags.root.add("Table")
+        right = x + self._span()
+        y = top - self._head_height()
+        self._draw_head(sheet, x, top, first=start == 0)
+        rules = [_line(x, top, right, 0.8, BLACK), _line(x, y, right, 0.4, BLACK)]
+        group = self._goes_on(start) if start else None
+        if group is not None:
+            room = self._span() - self._note_width(group)
+            with sheet.artifact("Pagination"):
+                title = self._wrap(self._again_title(group), room, self._style(group))
+                self._draw_group(sheet, x, y, title, replace(group, note=""))
+            y -= self._group_height(group)
+            rules.append(_line(x, y, right, 0.25, HAIR))
+        rows = range(start, end)
+        if cells:
+            self._draw_rows(sheet, x, y, rows)
+        else:
+            with sheet.marked(sheet.tags.root.add("P")):
+                self._draw_rows(sheet, x, y, rows)
+        for number in rows:
+            y -= self._heights[number]
+            rules.append(_line(x, y, right, 0.25, HAIR))
+        rules[-1] = _line(x, y, right, 0.8 if end == len(self.rows) else 0.4, BLACK)
+        with sheet.artifact():
+            sheet.put("\n".join(rules))
+
+    def _draw_head(self, sheet: Sheet, x: float, top: float, *, first: bool) -> None:
+        """The head is read aloud once; overleaf it is furniture."""
+        style, look = self.look.style, self.look
+        row = self._node.add("TR") if first and self._node else None
+        for column in self.columns:
+            at = self._edge(x, column)
+            mark = sheet.marked(row.add("TH", scope="Column")) if row else sheet.artifact("Pagination")
+            with mark:
+                for number, line in enumerate(self._head(column)):
+                    y = self._baseline(top, number)
+                    sheet.words(at, y, line, look.size, style=style, align=column.align, colour=GREY)
+            x += column.width
+
+    def _edge(self, x: float, column: Column) -> float:
+        """Where the column's text begins, or ends if it is set right."""
+        if column.align == "left":
+            return x
+        return x + column.width - (0.0 if column is self.columns[-1] else self.look.gutter)
+
+    def _baseline(self, top: float, line: int) -> float:
+        look = self.look
+        return top - look.pad - line * look.leading - (look.leading + look.size * 0.68) / 2
+
+    def _draw_rows(self, sheet: Sheet, x: float, y: float, rows: range) -> None:
+        pen, begun = sheet.ink.pen(self.look.style, self.look.size), self._beginnings(x)
+        for number in rows:
+            row = self.rows[number]
+            node = self._node.add("TR") if self._node else None
+            if isinstance(row, Group):
+                head = node and node.add("TH", scope="Row", columns=len(self.columns))
+                with sheet.marked(head) if head else nullcontext():
+                    self._draw_group(sheet, x, y, self._laid[number][0], row)
+            elif node or not begun or number in self._laid:
+                laid = self._laid.get(number) or [[str(cell)] for cell in row]
+                self._draw_row(sheet, x, y, row, laid, node)
+            else:  # nearly every row of a long table: what `_draw_row` writes, without its questions
+                place = f"{self._baseline(y, 0):.2f}"
+                for before, cell in zip(begun, row, strict=True):
+                    sheet.put(f"{before} {place} Tm{pen(str(cell))} ET")
+            y -= self._heights[number]
+
+    def _beginnings(self, x: float) -> list[str]:
+        """The operators that each column's cells begin with; none if that depends on the cell."""
+        begun = []
+        for column in self.columns:
+            if column.align != "left":
+                return []
+            begun.append(f"{rgb(column.colour)} rg BT 1 0 0 1 {x:.2f}")
+            x += column.width
+        return begun
+
+    def _draw_row(
+        self, sheet: Sheet, x: float, y: float, row: Row, laid: list[list[str]], node: Node | None
+    ) -> None:
+        look = self.look
+        for column, cell, lines in zip(self.columns, row, laid, strict=True):
+            _, style = self._read(cell)
+            at = self._edge(x, column)
+            pen, operators = sheet.ink.pen(style, look.size), []
+            for number, line in enumerate(lines):
+                place = self._baseline(y, number)
+                left = at if column.align == "left" else at - style.width(line) * look.size / 1000
+                operators.append(f"1 0 0 1 {left:.2f} {place:.2f} Tm{pen(line)}")
+            body = f"{rgb(column.colour)} rg BT {' '.join(operators)} ET"
+            if node is None:
+                sheet.put(body)
+            else:
+                language = cell.language if isinstance(cell, Cell) else None
+                with sheet.marked(node.add("TD", language=language)):
+                    sheet.put(body)
+            x += column.width
+
+    def _draw_group(self, sheet: Sheet, x: float, y: float, lines: list[str], group: Group) -> None:
+        look, note = self.look, group.note
+        for number, line in enumerate(lines):
+            place = self._baseline(y - look.pad, number)
+            sheet.words(x, place, line, look.size, style=self._style(group))
+        if note:
+            place = self._baseline(y - look.pad, 0)
+            sheet.words(
+                x + self._span(), place, note, look.size, style=look.style, align="right", colour=GREY
+            )
+
+
+@lru_cache(1024)  # the rules of one page stand where those of another do
+def _line(x0: float, y: float, x1: float, weight: float, colour: Colour) -> str:
+    return f"{rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S"

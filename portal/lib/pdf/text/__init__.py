@@ -1,0 +1,1 @@
+"""Fonts, shaping, bidi, line breaking."""

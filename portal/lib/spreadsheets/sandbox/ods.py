@@ -1,0 +1,216 @@
+"""ODS: OpenDocument spreadsheets, read as they are written, a cell after the other.
+
+Not by python-calamine as XLSX is: it reads all sheets at once, gives nothing for errors, and does not
+know which cells are merged; to guard it one would have to read the sheet first anyway.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from itertools import islice
+
+from .protocol import BLOCK, TOP, Answer, choose, room_for, shown
+from .safe_xml import Attributes, parse
+from .safe_zip import MAX_COLUMNS, MAX_ROWS, Part, Refused
+from .sheet_bounds import MAX_CELLS, check_area
+
+_KIND = b"application/vnd.oasis.opendocument.spreadsheet"
+_OFFICE = "urn:oasis:names:tc:opendocument:xmlns:office:1.0}"
+_TABLE = "urn:oasis:names:tc:opendocument:xmlns:table:1.0}"
+_TEXT = "urn:oasis:names:tc:opendocument:xmlns:text:1.0}"
+_STYLE = "urn:oasis:names:tc:opendocument:xmlns:style:1.0}"
+_DRAWING = "urn:oasis:names:tc:opendocument:xmlns:drawing:1.0}"
+_CELLS = frozenset({_TABLE + "table-cell", _TABLE + "covered-table-cell"})
+_NOT_SHOWN = frozenset(
+    {
+        _OFFICE + "annotation",
+        _TEXT + "ruby-text",
+        _TEXT + "note",
+        _TABLE + "shapes",
+        _TABLE + "tracked-changes",
+    }
+)
+_ELSEWHERE = frozenset(
+    {_TABLE + "table-source", _TABLE + "cell-range-source", _OFFICE + "dde-source", _TABLE + "dde-link"}
+)
+
+
+def read(parts: dict[str, Part], wanted: str) -> None:
+    """Answer with the sheet called *wanted*, or the first that looks like a table. Raises `Refused`."""
+    if any(name.startswith(("basic/", "scripts/")) for name in parts):
+        raise Refused("macros")
+    manifest = parts.get("meta-inf/manifest.xml")
+    if manifest and b"encryption-data" in manifest.small():
+        raise Refused("password")
+    if parts["mimetype"].small().strip() not in {_KIND, _KIND + b"-template"}:
+        raise Refused("not-a-workbook")
+    content = parts["content.xml"]
+    reader = _Reader()
+    parse(content.tags(), reader.start, reader.end, reader.text)
+    sheets = [sheet for sheet in reader.sheets if sheet.rows and sheet.shown]
+    sheet = sheets[choose([(one.name, one.side_by_side()) for one in sheets], wanted)]
+    answer = Answer("ods", sheet.name, [one.name for one in sheets], room_for(content.size))
+    width = max(len(cells) for _, _, cells in sheet.rows)
+    count = sum(times for _, times, _ in sheet.rows)
+    check_area(count, width, sum(times * len(cells) for _, times, cells in sheet.rows))
+    if sum(times * (width + sum(map(len, cells))) for _, times, cells in sheet.rows) > answer.room:
+        raise Refused("memory")  # known before the first of a row's thousands of repetitions is made
+    rows = sheet.numbered()
+    while some := list(islice(rows, BLOCK)):
+        columns = list(zip(*([*cells, *[""] * (width - len(cells))] for _, cells in some), strict=True))
+        answer.block([number for number, _ in some], columns)
+    answer.finish()
+
+
+@dataclass
+class _Sheet:
+    name: str
+    shown: bool
+    rows: list[tuple[int, int, list[str]]] = field(default_factory=list)
+    """Rows with content: the number (from 1), how many are alike, its cells up to the last filled one."""
+    next: int = 1
+    """The number of the next row."""
+
+    def side_by_side(self) -> int:
+        return max(sum(map(bool, cells)) for _, _, cells in self.rows[:TOP])
+
+    def numbered(self) -> Iterator[tuple[int, list[str]]]:
+        """All rows with their numbers, repeated ones as often as they are there."""
+        return ((first + more, cells) for first, times, cells in self.rows for more in range(times))
+
+
+class _Reader:
+    """Told of each element; keeps the sheets."""
+
+    def __init__(self) -> None:
+        self.sheets: list[_Sheet] = []
+        self._filled = 0
+        self._hidden: set[str] = set()
+        self._style = ""
+        self._skipped = 0
+        """How deep we are in what no cell shows."""
+        self._row: list[str] = []
+        self._rows = 1
+        """How often the row is repeated."""
+        self._blank = 0
+        """Blank cells since the last one with content: rows end with thousands of them."""
+        self._merged: dict[int, tuple[int, str]] = {}
+        """Texts of merged cells by column, with the number of rows they still reach down."""
+        self._cell: Attributes | None = None
+        self._text: list[str] = []
+        self._in_paragraph = False
+
+    def start(self, name: str, about: Attributes) -> None:
+        """An element begins."""
+        if self._skipped or name in _NOT_SHOWN:
+            self._skipped += 1
+        elif self._cell is not None:
+            self._start_in_cell(name, about)
+        elif name in _CELLS:
+            self._cell, self._text = about, []
+        elif name == _TABLE + "table-row":
+            self._row, self._blank, self._rows = [], 0, _count(about, "number-rows-repeated")
+        elif name == _TABLE + "table":
+            shown = about.get(_TABLE + "style-name") not in self._hidden
+            self.sheets.append(_Sheet(about.get(_TABLE + "name", ""), shown))
+            self._merged = {}
+        elif name in _ELSEWHERE:
+            raise Refused("links")
+        elif name == _STYLE + "style":
+            self._style = about.get(_STYLE + "name", "")
+        elif name == _STYLE + "table-properties" and about.get(_TABLE + "display") == "false":
+            self._hidden.add(self._style)
+
+    def _start_in_cell(self, name: str, about: Attributes) -> None:
+        if name == _TEXT + "p":
+            if self._text:
+                self._text.append("\n")
+            self._in_paragraph = True
+        elif name == _TEXT + "s":
+            self._text.append(" " * min(_count(about, "c", _TEXT), 100))
+        elif name in {_TEXT + "tab", _TEXT + "line-break"}:
+            self._text.append("\t" if name.endswith("tab") else "\n")
+        elif name in _ELSEWHERE:
+            raise Refused("links")
+        elif name.startswith((_DRAWING, _TABLE)):
+            self._skipped = 1
+
+    def text(self, text: str) -> None:
+        """Characters between tags."""
+        if self._in_paragraph and not self._skipped:
+            self._text.append(text)
+
+    def end(self, name: str) -> None:
+        """An element ends."""
+        if self._skipped:
+            self._skipped -= 1
+        elif name == _TEXT + "p":
+            self._in_paragraph = False
+        elif name in _CELLS and self._cell is not None:
+            self._end_cell(self._cell, covered=name.endswith("covered-table-cell"))
+            self._cell = None
+        elif name == _TABLE + "table-row" and self.sheets:
+            self._end_row(self.sheets[-1])
+
+    def _end_cell(self, about: Attributes, *, covered: bool) -> None:
+        count = _count(about, "number-columns-repeated")
+        place = len(self._row) + self._blank
+        if covered:
+            for column in range(place, min(place + count, MAX_COLUMNS)):
+                self._add(self._merged.get(column, (0, ""))[1], 1)
+            return
+        text = _value(about, "".join(self._text))
+        self._add(text, count)
+        down, right = _count(about, "number-rows-spanned"), _count(about, "number-columns-spanned")
+        if text and (down > 1 or right > 1):
+            for column in range(place, min(place + right, MAX_COLUMNS)):
+                self._merged[column] = (down, text)
+
+    def _add(self, text: str, count: int) -> None:
+        if not text:
+            self._blank += count
+            return
+        if len(self._row) + self._blank + count > MAX_COLUMNS:
+            raise Refused("columns", most=MAX_COLUMNS)
+        self._row += [""] * self._blank + [text] * count
+        self._blank = 0
+
+    def _end_row(self, sheet: _Sheet) -> None:
+        if any(map(str.strip, self._row)):
+            if sheet.next + self._rows - 1 > MAX_ROWS:
+                raise Refused("rows", most=MAX_ROWS - 100)
+            self._filled += len(self._row)
+            if self._filled > MAX_CELLS:
+                raise Refused("memory")
+            sheet.rows.append((sheet.next, self._rows, self._row))
+        sheet.next += self._rows
+        self._merged = {
+            column: (down - self._rows, text)
+            for column, (down, text) in self._merged.items()
+            if down > self._rows
+        }
+
+
+def _count(about: Attributes, name: str, space: str = _TABLE) -> int:
+    said = about.get(space + name, "1")
+    return int(said) if said.isdecimal() and 0 < len(said) < 10 else 1
+
+
+def _value(about: Attributes, text: str) -> str:
+    """What a cell holds: dates as ISO 8601, numbers whole even where they are shown cut off."""
+    kind = about.get(_OFFICE + "value-type")
+    formula = about.get(_TABLE + "formula", "")
+    if formula:
+        if "'file:" in formula or "DDE(" in formula:
+            raise Refused("links")
+        if kind is None and not text:
+            raise Refused("formulas")
+    if kind == "date":
+        return about.get(_OFFICE + "date-value", text).removesuffix("T00:00:00").replace("T", " ")
+    if kind == "float" and not (text.isdecimal() and text.startswith("0")):  # 00012 is a code
+        try:
+            return shown(float(about[_OFFICE + "value"]))
+        except (KeyError, ValueError):
+            return text
+    return text or about.get(_OFFICE + "string-value", "")

@@ -1,0 +1,89 @@
+"""XLSX and ODS files, read by a process of its own that may die of them (`portal.lib.spreadsheets.sandbox`). Pure."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any, Final
+
+from portal.core.i18n.messages import Sentence, say
+from portal.lib.spreadsheets.table import Grid, How, ReadError, Table
+
+SECONDS: Final = 90.0
+# Isolated, so that nothing of the surroundings gets in; of the portal only the folder named here is there.
+START: Final = (
+    "import sys; sys.path.append(sys.argv[1]); from sandbox.main import main; sys.exit(main(sys.argv[2]))"
+)
+
+_WHY: Final[dict[str, Sentence]] = {
+    "damaged": say("The workbook is damaged. Open it, save it again as XLSX, and try once more."),
+    "parts": say("The file has too many parts, or two of the same name, for a workbook."),
+    "xlsb": say("This is a binary Excel workbook (.xlsb). Save it as XLSX."),
+    "not-a-workbook": say("This is a ZIP file but not a workbook. Save the table as XLSX or CSV."),
+    "macros": say("The workbook contains macros. Save it as XLSX, without macros."),
+    "links": say("The workbook has links to other files. Save it with values only."),
+    "formulas": say(
+        "The workbook has formulas that were never worked out. Open it, save it again, and try once more."
+    ),
+    "password": say("The workbook is protected with a password. Save it without one."),
+    "empty": say("No sheet of the workbook has any content."),
+    "no-sheet": say("There is no sheet “%(name)s” with any content. There is: %(names)s."),
+    "memory": say("Reading the workbook needs too much memory. Divide it, or save it as CSV."),
+    "time": say("Reading the workbook took too long. Divide it, or save it as CSV."),
+    "inflates": say("The workbook unpacks to more than %(most)s MB. Divide it, or save it as CSV."),
+    "rows": say("The sheet has cells below row %(most)s. Divide the list, or clear what stands there."),
+    "columns": say("The sheet has cells beyond column %(most)s. Clear what stands there."),
+    "sparse": say(
+        "The sheet reaches to row %(rows)s and column %(columns)s but is almost empty. "
+        "Clear what stands far from the table."
+    ),
+}
+
+
+def read_workbook(data: bytes, sheet: str = "") -> Table:
+    """One visible sheet: the one named, else the first that looks like a table.
+
+    Bounded in time (90 s) and memory (1.5 GiB, in the other process). Raises `ReadError` with the reason.
+    """
+    try:
+        child = subprocess.run(  # noqa: S603 - our own program; the sheet's name is only compared
+            [sys.executable, "-I", "-c", START, str(Path(__file__).parent), sheet.replace("\0", "")[:1_000]],
+            input=data,
+            capture_output=True,
+            timeout=SECONDS,
+            env={},
+            check=False,
+        )
+    except subprocess.TimeoutExpired as error:
+        raise ReadError(_WHY["time"]) from error
+    if child.returncode == 3:
+        raise _refused(json.loads(child.stdout.rpartition(b"\n")[2]))
+    if child.returncode == 1:  # the reader did not expect what it met
+        raise ReadError(_WHY["damaged"])
+    if child.returncode:  # killed by a limit, or aborted by its own allocator
+        raise ReadError(_WHY["memory"])
+    return _table(child.stdout)
+
+
+def _refused(answer: dict[str, Any]) -> ReadError:
+    sentence = _WHY[answer.pop("refused")]
+    return ReadError(say(sentence.msgid, **answer) if answer else sentence)
+
+
+def _table(answer: bytes) -> Table:
+    """The table that `portal.lib.spreadsheets.sandbox.protocol` has written."""
+    end = answer.index(b"\n")
+    about = json.loads(answer[:end])
+    lines: list[int] = []
+    columns: list[list[str]] = []
+    while end + 1 < len(answer):
+        begin, end = end + 1, answer.index(b"\n", end + 1)
+        numbers, sizes = json.loads(answer[begin:end])
+        lines += numbers
+        columns = columns or [[] for _ in sizes]
+        for column, size in zip(columns, sizes, strict=True):
+            column.extend(answer[end + 1 : end + 1 + size].decode().split("\0"))
+            end += size
+    return Table(Grid(tuple(columns), lines), How(about["kind"], "", about["sheet"]), tuple(about["sheets"]))

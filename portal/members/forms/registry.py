@@ -1,0 +1,335 @@
+"""The forms of the registry, seats and invitations."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import timedelta
+from typing import Any
+
+from flask_babel import lazy_gettext as _l
+from flask_wtf.file import FileField, FileRequired
+from wtforms import (
+    BooleanField,
+    Field,
+    HiddenField,
+    IntegerField,
+    PasswordField,
+    SelectField,
+    SelectMultipleField,
+    StringField,
+    TextAreaField,
+)
+from wtforms.validators import InputRequired, Length, NumberRange, Optional, ValidationError
+from wtforms.widgets import CheckboxInput, ListWidget
+
+from portal.core.actor import MEMBER_ROLES, STAFF_ROLES, Permission, Role
+from portal.members import service as members
+from portal.web.access import Form, ProofForm, language
+from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
+
+_KINDS = [("company", _l("Company")), ("association", _l("Association"))]
+_ORDERS = [
+    ("gojuon", _l("Japanese order, by reading")),
+    ("alphabetical", _l("Alphabetical, by Latin name")),
+    ("category", _l("By category, then by reading")),
+    ("associations_first", _l("Associations first, then companies by reading")),
+]
+
+
+class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # wtforms ships no types
+    """Roles as checkboxes, each with what it allows.
+
+    Named as the components know it.
+    """
+
+    widget = ListWidget(prefix_label=False)
+    option_widget = CheckboxInput()
+
+    def offer(self, *, staff: bool, without: Collection[Role] = ()) -> None:
+        """Offer the association's roles, or a member's, *without* those that are not given here."""
+        self.choices = [
+            (role.value, f"{name.render(language())} – {what.render(language())}")
+            for role, (name, what) in members.ROLE_WORDS.items()
+            if role in (STAFF_ROLES if staff else MEMBER_ROLES) and role not in without
+        ]
+
+    @property
+    def roles(self) -> frozenset[Role]:
+        """What was chosen."""
+        return frozenset(Role(value) for value in self.data or ())
+
+
+class MemberForm(Form):
+    """A member's entry; the fields are named like the columns of a members table."""
+
+    kind = SelectField(_l("Kind"), choices=_KINDS)
+    name_en = StringField(_l("Legal name in Latin letters"), [Length(max=200)])
+    name_ja = StringField(_l("Legal name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
+    name_kana = StringField(_l("Reading (katakana)"), [Length(max=200)], render_kw={"lang": "ja"})
+    category = StringField(_l("Category"), [InputRequired(), Length(max=64)])
+    country = StringField(_l("Country code"), [InputRequired(), Length(max=2)], default="JP")
+    weight = IntegerField(_l("Weight"), [InputRequired(), NumberRange(1, 1_000_000)], default=1)
+    slug = StringField(_l("Your own code for it"), [Length(max=64)])
+    corporate_number = StringField(_l("Corporate number (法人番号)"), [Length(max=20)])
+    lei = StringField("LEI", [Length(max=20)])
+    contact_email = StringField(_l("E-mail address of its legal department"), [Length(max=320)])
+    shown = HiddenField()
+    besides = HiddenField()
+
+    @property
+    def row(self) -> members.MemberRow:
+        """What was typed."""
+        texts = {
+            name: field.data or "" for name, field in self._fields.items() if isinstance(field.data, str)
+        }
+        return members.member_row(texts, weight=self.weight.data)
+
+    @classmethod
+    def showing(cls, view: members.MemberView) -> MemberForm:
+        """The form with a member's present entry, and its digest."""
+        return cls(
+            kind=view.kind, name_en=view.names.get("en", ""), name_ja=view.names.get("ja", ""),
+            name_kana=view.reading, category=view.category, country=view.country, weight=view.weight,
+            slug=view.slug or "", corporate_number=view.corporate_number or "", lei=view.lei or "",
+            contact_email=view.contact_email, shown=view.digest,
+        )  # fmt: skip
+
+
+class ImportForm(Form):
+    """A members table to be previewed."""
+
+    file = FileField(_l("Members table (CSV)"), [FileRequired(_l("Choose a file."))])
+
+
+class ConfirmForm(Form):
+    """What the preview showed, sent back whole: nothing is kept on the server in between."""
+
+    table = HiddenField(validators=[InputRequired()])
+    shown = HiddenField()
+
+
+class InviteForm(ProofForm):
+    """One person to invite."""
+
+    permission = Permission.invitation_send
+    typed = ("email", "roles")
+    email = StringField(_l("E-mail address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
+    name = StringField(_l("Name"), [Length(max=200)])
+    roles = CheckboxesField(_l("Roles"))
+    title_ja = StringField(_l("Job title in Japanese"), [Length(max=120)], render_kw={"lang": "ja"})
+    title_en = StringField(_l("Job title in English"), [Length(max=120)])
+    authority = StringField(_l("On what basis may this person sign?"), [Length(max=500)])
+    language = SelectField(_l("Language of the mail"), choices=list(LANGUAGE_NAMES.items()))
+
+    @property
+    def title(self) -> dict[str, str]:
+        """The title by language, as far as given."""
+        return {key: text for key, text in (("ja", self.title_ja.data), ("en", self.title_en.data)) if text}
+
+
+class InviteManyForm(ProofForm):
+    """Many people to invite, a line each, pasted or in a file."""
+
+    permission = Permission.invitation_send
+    lines = TextAreaField(_l("A line for each person"), [Length(max=1_000_000)])
+    file = FileField(_l("Or a file (CSV, XLSX)"))
+    roles = CheckboxesField(_l("Roles of those whose line names none"))
+    language = SelectField(_l("Language of the mail"), choices=list(LANGUAGE_NAMES.items()))
+
+
+class SeatForm(ProofForm):
+    """A seat's roles and title."""
+
+    permission = Permission.seat_manage
+    typed = ("roles",)
+    roles = CheckboxesField(_l("Roles"))
+    title_ja = StringField(_l("Job title in Japanese"), [Length(max=120)], render_kw={"lang": "ja"})
+    title_en = StringField(_l("Job title in English"), [Length(max=120)])
+
+    title = InviteForm.title
+
+
+class EndForm(ProofForm):
+    """The question whether a seat is to end."""
+
+    permission = Permission.seat_manage
+
+
+class HandOverForm(ProofForm):
+    """Who takes a seat over."""
+
+    permission = Permission.seat_manage
+    typed = ("email",)
+    email = StringField(
+        _l("E-mail address of the colleague"), [InputRequired(), Length(max=320)], render_kw={"type": "email"}
+    )
+    name = StringField(_l("Name of the colleague"), [InputRequired(), Length(max=200)])
+
+
+class AcceptForm(Form):
+    """The invited person's name, and a password where there is no account yet."""
+
+    name = StringField(
+        _l("Your name"), [InputRequired(), Length(max=200)], render_kw={"autocomplete": "name"}
+    )
+    password = PasswordField(_l("Choose a password"), render_kw={"autocomplete": "new-password"})
+
+
+class DeclineForm(Form):
+    """Why not."""
+
+    reason = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
+
+
+class RedirectForm(Form):
+    """Who is the right person."""
+
+    colleague = StringField(_l("The colleague’s name"), [InputRequired(), Length(max=200)])
+    colleague_email = StringField(
+        _l("The colleague’s e-mail address"),
+        [InputRequired(), Length(max=320)],
+        render_kw={"type": "email"},
+    )
+    why = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
+
+
+class NamedForm(ProofForm):
+    """The question whether the colleague is to be invited whom the invited person named."""
+
+    permission = Permission.invitation_send
+
+
+class AddressForm(ProofForm):
+    """Another address for an invitation that did not arrive."""
+
+    permission = Permission.invitation_send
+    typed = ("email",)
+    email = StringField(_l("E-mail address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
+    name = StringField(_l("Name"), [Length(max=200)])
+
+
+class ChooseForm(Form):
+    """For whom one acts."""
+
+    seat = HiddenField(validators=[InputRequired()])
+    next = HiddenField()
+
+
+class AssociationForm(Form):
+    """The association's own entry."""
+
+    name_en = StringField(_l("Name in Latin letters"), [Length(max=200)])
+    name_ja = StringField(_l("Name in Japanese"), [Length(max=200)], render_kw={"lang": "ja"})
+    code = StringField(_l("Code that begins reference numbers"), [InputRequired(), Length(max=12)])
+    address_en = TextAreaField(_l("Address in Latin letters"), [Length(max=1_000)])
+    address_ja = TextAreaField(_l("Address in Japanese"), [Length(max=1_000)], render_kw={"lang": "ja"})
+    contact = StringField(_l("E-mail address for answers"), [InputRequired(), Length(max=320)])
+    language = SelectField(_l("Language of mail, unless chosen"), choices=list(LANGUAGE_NAMES.items()))
+    calendar = SelectField(_l("Years in Japanese dates, unless chosen"), choices=CALENDAR_CHOICES)
+    order_rule = SelectField(_l("Order of the signatories"), [Optional()], choices=_ORDERS)
+    reminders = StringField(_l("Days after which an invitation is reminded of"), [Length(max=40)])
+    vote_reminders = StringField(
+        _l("Days before a vote’s deadline on which members are reminded"), [Length(max=40)]
+    )
+    vote_reminders_most = IntegerField(
+        _l("Reminders of one vote that one member gets at most"), [Optional(), NumberRange(min=0, max=20)]
+    )
+    addressee_edition = BooleanField(
+        _l("Members may download the addressee’s edition of a letter they signed.")
+    )
+    two_people = BooleanField(_l("Preparer and signatory must be two people."))
+    officers_apart = BooleanField(_l("Officers who countersign may not have run the campaign."))
+    second_factor_for_all = BooleanField(_l("Everybody signs in with a second factor."))
+    shown = HiddenField()
+
+    def validate_reminders(self, field: Field) -> None:
+        """Days, or nothing."""
+        if problem := members.read_days(field.data or "")[1]:
+            raise ValidationError(problem.render(language()))
+
+    def validate_vote_reminders(self, field: Field) -> None:
+        """Days, or nothing."""
+        if problem := members.read_days(field.data or "", members.VOTE_LAST_DAY)[1]:
+            raise ValidationError(problem.render(language()))
+
+    @property
+    def values(self) -> dict[str, Any]:
+        """What was typed, as `set_association` takes it."""
+        return {
+            "names": {"en": self.name_en.data or "", "ja": self.name_ja.data or ""},
+            "address": {
+                "en": [line.strip() for line in (self.address_en.data or "").splitlines()],
+                "ja": [line.strip() for line in (self.address_ja.data or "").splitlines()],
+            },
+            "code": self.code.data, "contact": self.contact.data, "language": self.language.data,
+            "order_rule": self.order_rule.data or "", "shown": self.shown.data or None,
+            "choices": {
+                "members_get_addressee_edition": bool(self.addressee_edition.data),
+                "calendar": self.calendar.data or "western",
+                "two_people": bool(self.two_people.data),
+                "officers_apart": bool(self.officers_apart.data),
+                "second_factor_for_all": bool(self.second_factor_for_all.data),
+                "invitation_reminders": list(members.read_days(self.reminders.data or "")[0]),
+                "vote_reminders": list(
+                    members.read_days(self.vote_reminders.data or "", members.VOTE_LAST_DAY)[0]
+                ),
+                "vote_reminders_most": self.vote_reminders_most.data,
+            },
+        }  # fmt: skip
+
+    @classmethod
+    def showing(cls, view: members.AssociationView | None) -> AssociationForm:
+        """The form with the present entry, and its digest."""
+        if view is None:
+            return cls(
+                reminders=", ".join(map(str, members.reminder_days({}))),
+                vote_reminders=", ".join(map(str, members.vote_schedule({}))),
+                vote_reminders_most=members.vote_most({}),
+            )
+        return cls(
+            name_en=view.names.get("en", ""), name_ja=view.names.get("ja", ""), code=view.code,
+            address_en="\n".join(view.address.get("en", [])),
+            address_ja="\n".join(view.address.get("ja", [])),
+            contact=view.contact, language=view.language, order_rule=view.order_rule, shown=view.digest,
+            calendar=view.calendar, reminders=", ".join(map(str, members.reminder_days(view.settings))),
+            addressee_edition=bool(view.settings.get("members_get_addressee_edition")),
+            two_people=bool(view.settings.get("two_people")),
+            officers_apart=bool(view.settings.get("officers_apart")),
+            second_factor_for_all=view.second_factor_for_all,
+            vote_reminders=", ".join(map(str, members.vote_schedule(view.settings))),
+            vote_reminders_most=members.vote_most(view.settings),
+        )  # fmt: skip
+
+
+def _lines(text: str | None) -> list[str]:
+    return [one.lstrip("@") for one in (text or "").replace(",", " ").split() if one]
+
+
+class ProviderForm(ProofForm):
+    """A company's identity provider. The issuer is given once; an empty secret leaves the kept one."""
+
+    permission = Permission.provider_manage
+    name = StringField(_l("Name, as its people know it"), [InputRequired(), Length(max=200)])
+    issuer = StringField(_l("Issuer"), [Length(max=500)], render_kw={"inputmode": "url"})
+    client_id = StringField(_l("Client id"), [InputRequired(), Length(max=300)])
+    secret = PasswordField(
+        _l("Client secret"), [Length(max=1_000)], render_kw={"autocomplete": "new-password"}
+    )
+    domains = TextAreaField(_l("Mail domains"), [InputRequired(), Length(max=2_000)])
+    max_age = IntegerField(_l("Signed in there at most … hours ago"), [Optional(), NumberRange(1, 720)])
+
+    @property
+    def values(self) -> dict[str, Any]:
+        """What was typed, as `change_provider` takes it."""
+        hours = self.max_age.data
+        return {
+            "name": self.name.data or "", "client_id": self.client_id.data or "",
+            "secret": self.secret.data or "", "domains": _lines(self.domains.data),
+            "max_age": None if hours is None else timedelta(hours=hours),
+        }  # fmt: skip
+
+
+class SwitchForm(ProofForm):
+    """A provider put out of use, or into use again."""
+
+    permission = Permission.provider_manage

@@ -1,0 +1,191 @@
+"""Lists of people to invite, pasted or from a file: how a line is read. Pure."""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+import unicodedata
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import lru_cache
+from typing import Final
+
+from babel import Locale
+
+from portal.core.actor import MEMBER_ROLES, Role
+from portal.core.errors import Problem
+from portal.core.i18n.messages import LANGUAGES, Sentence, say
+from portal.identity.people.email_addresses import address_key, address_problem
+from portal.lib.spreadsheets.reader import ReadError, open_table
+from portal.members.dto import ROLE_WORDS
+
+MAX_LINES: Final = 2_000
+MAX_BYTES: Final = 4 << 20
+
+COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
+    "member": ("member", "code", "slug", "company", "member code", "corporate number", "lei",
+               "会員", "会社", "会社名", "会員コード", "コード", "法人番号", "会員名"),
+    "email": ("email", "e-mail", "mail", "e-mail address", "address", "メール", "メールアドレス"),
+    "name": ("name", "person", "氏名", "名前", "担当者", "担当者名", "お名前"),
+    "authority": ("authority", "basis", "basis of authority", "権限", "権限の根拠", "署名権限"),
+    "roles": ("roles", "role", "役割", "権限区分"),
+    "title": ("title", "position", "役職", "肩書", "職名"),
+    "language": ("language", "lang", "言語"),
+}  # fmt: skip
+"""Each column and the headings under which it is found; without headings the first four, in this order."""
+_PLAIN: Final = ("member", "email", "name", "authority")
+
+
+@dataclass(frozen=True)
+class InvitationLine:
+    """One person to invite, as typed; *line* counts from 1.
+
+    ``member`` is its code, its 法人番号, its LEI or its exact name. ``roles`` None and ``language`` None:
+    those chosen for all. ``problems`` are those of the line by itself.
+    """
+
+    line: int
+    member: str
+    email: str
+    name: str = ""
+    authority: str = ""
+    roles: frozenset[Role] | None = None
+    title: Mapping[str, str] = field(default_factory=dict)
+    language: str | None = None
+    problems: tuple[Sentence, ...] = ()
+
+
+# --- from a file or a paste to cells --------------------------------------------------------------
+
+
+def text_of_file(data: bytes) -> str:
+    """A file's rows (CSV in any usual encoding, XLSX or ODS) as lines to be pasted. Raises `ReadError`."""
+    if len(data) > MAX_BYTES:
+        raise ReadError(say("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
+    grid = open_table(data, max_rows=MAX_LINES).grid
+    out = io.StringIO(newline="")
+    writer = csv.writer(out, delimiter="\t", lineterminator="\n")
+    for cells in grid.rows(0, len(grid.lines)):
+        # A line break inside a cell would make two lines of one.
+        writer.writerow([" ".join(cell.split()) for cell in cells])
+    return out.getvalue().rstrip("\n")
+
+
+def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[Problem, ...]]:
+    """The lines of *text*, and what is wrong with it as a whole; what is wrong with a line is in the line.
+
+    Comma, tab or semicolon; empty lines are left out. A first line without an @ is taken for headings:
+    of columns that are known, or of none, and then the columns are member, address, name, authority.
+    """
+    columns: Sequence[str | None] = _PLAIN
+    lines: list[InvitationLine] = []
+    seen: dict[tuple[str, str], int] = {}
+    first = True
+    for number, raw in enumerate(text.splitlines(), start=1):
+        cells = _cells(raw)
+        if not any(cells):
+            continue
+        if first and "@" not in raw:
+            columns = _headed(cells) or _PLAIN
+        else:
+            lines.append(_line(number, columns, cells, seen))
+        first = False
+        if len(lines) > MAX_LINES:
+            return (), (Problem("lines", say("The list has more than %(n)s lines. Divide it.", n=MAX_LINES)),)
+    if not lines:
+        return (), (Problem("lines", say("There is no line with an e-mail address.")),)
+    return tuple(lines), ()
+
+
+def _cells(raw: str) -> list[str]:
+    sign = max("\t;,", key=raw.count)
+    try:
+        return [cell.strip() for cell in next(csv.reader([raw], delimiter=sign), [])]
+    except csv.Error:  # a cell of more than 128 KiB
+        return [raw[:200]]
+
+
+def _key(text: str) -> str:
+    return re.sub(r"[\s_]+", " ", unicodedata.normalize("NFKC", text).casefold()).strip()
+
+
+_BY_HEADING: Final = {_key(name): column for column, names in COLUMNS.items() for name in names}
+
+
+def _headed(cells: Sequence[str]) -> list[str | None] | None:
+    """The columns that the headings name; None unless they name at least member and address."""
+    columns = [_BY_HEADING.get(_key(cell)) for cell in cells]
+    if columns == list(_PLAIN[: len(columns)]):
+        return list(_PLAIN)  # the usual order, not all of it named
+    return columns if {"member", "email"} <= set(columns) else None
+
+
+# --- one line -------------------------------------------------------------------------------------
+
+
+def _line(
+    number: int, columns: Sequence[str | None], cells: Sequence[str], seen: dict[tuple[str, str], int]
+) -> InvitationLine:
+    found = {column: cell for column, cell in zip(columns, cells, strict=False) if column and cell}
+    problems: list[Sentence] = []
+    if len(cells) > len(columns) and any(cells[len(columns) :]):
+        problems.append(say("The line has more cells than there are columns."))
+    roles, unknown = read_roles(found.get("roles", ""))
+    problems += [say("“%(word)s” is not a role of a member’s people.", word=word) for word in unknown]
+    language = _languages().get(_key(found.get("language", "")))
+    if found.get("language") and language is None:
+        problems.append(say("“%(word)s” is not a language of the portal.", word=found["language"]))
+    line = InvitationLine(
+        number, found.get("member", ""), found.get("email", ""), found.get("name", ""),
+        found.get("authority", ""), roles, _title(found.get("title", "")), language,
+    )  # fmt: skip
+    problems += _address_problems(line, seen)
+    return InvitationLine(**{**vars(line), "problems": tuple(problems)})
+
+
+def _address_problems(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[Sentence]:
+    if not line.member:
+        return [say("Say for which member: its code, its corporate number, its LEI or its exact name.")]
+    if problem := address_problem(line.email):
+        return [problem]
+    first = seen.setdefault((_key(line.member), address_key(line.email)), line.line)
+    if first == line.line:
+        return []
+    value = f"{line.member}, {line.email}"
+    return [say("“%(value)s” stands in line %(line)s already.", value=value, line=first)]
+
+
+def _title(text: str) -> dict[str, str]:
+    if not text:
+        return {}
+    japanese = any(unicodedata.name(c, "").startswith(("CJK", "HIRAGANA", "KATAKANA")) for c in text)
+    return {"ja" if japanese else "en": text}
+
+
+@lru_cache(maxsize=1)
+def _role_words() -> dict[str, Role]:
+    """What the roles of members' people are called, in the portal's languages and in the program."""
+    words = {_key(role.value): role for role in MEMBER_ROLES}
+    for role in MEMBER_ROLES:
+        words |= {_key(ROLE_WORDS[role][0].render(language)): role for language in LANGUAGES}
+    return words
+
+
+def read_roles(text: str) -> tuple[frozenset[Role] | None, tuple[str, ...]]:
+    """The roles named in a cell (None: none is named), and the words that name none."""
+    words = [word for word in re.split(r"[/+;、・,|&]+", text) if word.strip()]
+    known = _role_words()
+    unknown = tuple(word.strip() for word in words if _key(word) not in known)
+    return (frozenset(known[_key(word)] for word in words if _key(word) in known) or None), unknown
+
+
+@lru_cache(maxsize=1)
+def _languages() -> dict[str, str]:
+    """Codes and names of the portal's languages, each in all of them."""
+    names = {_key(code): code for code in LANGUAGES}
+    for code in LANGUAGES:
+        for reader in LANGUAGES:
+            name = Locale.parse(code, sep="-").get_display_name(Locale.parse(reader, sep="-"))
+            names[_key(name or code)] = code
+    return names

@@ -1,0 +1,55 @@
+"""Invitations as whoever invites and whoever is invited may see them: frozen values, never a token."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Role
+from portal.identity import service as identity
+from portal.members.dto import InvitationView
+from portal.members.invitations.schedule import next_reminder, schedule
+from portal.members.models import Association, Invitation, InvitationState
+from portal.members.registry.service import member_names
+from portal.notifications import outbox
+
+
+def message_key(invitation_id: str, sending: int) -> str:
+    """The outbox key of one sending of an invitation."""
+    return f"invitation:{invitation_id}:{sending}"
+
+
+def view_of(
+    session: Session, row: Invitation, outcome: outbox.Outcome | None = None, *, to_holder: bool = False
+) -> InvitationView:
+    """The frozen value of a row (for this room); *outcome*: what became of its last message.
+
+    Whether the address has an account is told *to_holder* of the link, and to nobody else.
+    """
+    names = member_names(session, [row.member_id]) if row.member_id else {}
+    association = session.get(Association, 1)
+    at = None
+    if row.remind and row.state is InvitationState.pending:
+        days = schedule(association.settings if association else {})
+        at = next_reminder(
+            days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at
+        )  # fmt: skip
+    return InvitationView(
+        row.id, row.member_id, names.get(row.member_id or ""), row.email, row.name, row.language,
+        frozenset(Role(role) for role in row.roles), row.title, row.authority, row.state.value, row.sent_at,
+        row.sendings, row.expires_at, row.reason,
+        has_account=to_holder and identity.find_person(session, row.email) is not None,
+        message_state=outcome.state if outcome else None, message_error=outcome.error if outcome else None,
+        remind=row.remind, reminders=row.reminders, next_reminder=at, named_name=row.named_name,
+        named_email=row.named_email, settled_at=row.settled_at, answered_at=row.answered_at,
+        follows_id=row.follows_id,
+    )  # fmt: skip
+
+
+def views_of(session: Session, rows: Iterable[Invitation]) -> tuple[InvitationView, ...]:
+    """The frozen values of rows, each with what became of its last message (for this room)."""
+    found = list(rows)
+    keys = {row.id: message_key(row.id, row.sendings) for row in found}
+    outcomes = outbox.outcomes(session, keys=keys.values())
+    return tuple(view_of(session, row, outcomes.get(keys[row.id])) for row in found)

@@ -1,0 +1,118 @@
+"""“Not the right person: ask my colleague”. Use cases.
+
+The portal writes to nobody because a stranger says so: with a mail to every address that is named it
+would carry anybody's words to anybody. Whoever may invite there looks at the name and invites, or not.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Act, Permission, Role, about_of
+from portal.core.errors import Conflict, Invalid, Problem
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
+from portal.identity.people.email_addresses import address_key, address_problem
+from portal.members.dto import InvitationView
+from portal.members.invitations.dto import views_of
+from portal.members.invitations.service import answerable_link, called, managed, name_problem, offer
+from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
+
+_LONGEST: Final = 2_000
+
+
+def redirect_invitation(
+    session: Session, act: Act, *, token: str, name: str, email: str, reason: str = ""
+) -> None:
+    """Turn the offer down and name the right colleague; once, as every answer. Nobody is written to."""
+    row = answerable_link(session, act, token)
+    problems = [
+        Problem(where, sentence)
+        for where, sentence in (
+            ("colleague", name_problem(name)),
+            ("colleague_email", address_problem(email)),
+            ("why", say("At most %(n)s characters.", n=_LONGEST) if len(reason) > _LONGEST else None),
+        )
+        if sentence is not None
+    ]
+    if not problems and address_key(email) == row.email_key:
+        problems = [Problem("colleague_email", say("This is the address that was invited; name another."))]
+    if problems:
+        raise Invalid(problems)
+    row.state = move(INVITATION_MOVES, row.state, InvitationState.redirected, called(row))
+    row.answered_at, row.reason = act.at, reason.strip() or None
+    row.named_name, row.named_email = name.strip(), email.strip()
+    session.flush()
+    log.append(session, act, "members:invitation:redirected", row.id, {})
+
+
+def invite_named(session: Session, act: Act, *, invitation_id: str) -> InvitationView:
+    """Invite the colleague named, with the same roles at the same member.
+
+    Nobody stands for the colleague's authority yet, not even where the association invites: the name
+    came from whoever held the link. A signatory's role waits until it is claimed and verified. Needs a proof
+    for this colleague.
+    """
+    named = session.scalar(sa.select(Invitation.named_email).where(Invitation.id == invitation_id))
+    about = about_of(*parts_named(invitation_id, named or ""))
+    row = managed(session, act, Permission.invitation_send, invitation_id, about)
+    if row.state is not InvitationState.redirected or row.settled_at is not None:
+        raise Conflict(say("This has been dealt with already."))
+    view = offer(
+        session, act, email=row.named_email or "", name=row.named_name or "",
+        roles=[Role(role) for role in row.roles], member_id=row.member_id, by_staff=False,
+        language=row.language, follows=row, instead_of=row.instead_of,
+    )  # fmt: skip
+    row.settled_at = act.at
+    session.flush()
+    log.append(session, act, "members:invitation:settled", row.id, {"invited": view.id})
+    return view
+
+
+def parts_named(invitation_id: str, email: str) -> tuple[str, ...]:
+    """What the proof for inviting the colleague named is bound to: the invitation, and who was named."""
+    return "named", invitation_id, address_key(email)
+
+
+def set_aside(session: Session, act: Act, *, invitation_id: str) -> InvitationView:
+    """The answer (a refusal, or a colleague named) has been seen, and nothing is to follow from it."""
+    row = managed(session, act, Permission.invitation_follow, invitation_id)
+    if row.state not in {InvitationState.redirected, InvitationState.declined} or row.settled_at is not None:
+        raise Conflict(say("This has been dealt with already."))
+    row.settled_at = act.at
+    session.flush()
+    log.append(session, act, "members:invitation:settled", row.id, {})
+    return views_of(session, [row])[0]
+
+
+def invitation_tasks(session: Session, act: Act) -> tuple[InvitationView, ...]:
+    """What waits for the acting person among the invitations, the oldest first; see `waits_for_us`.
+
+    For staff of every member (and of the association's own for administrators), for a manager of its own.
+    """
+    if not act.may(Permission.invitation_send):
+        return ()
+    if not _any_unsettled(session):
+        return ()
+    where = [_unsettled()]
+    if not act.is_staff:
+        where.append(Invitation.member_id == (act.member_id or ""))
+    elif not act.roles & {Role.administrator, Role.system}:
+        where.append(Invitation.member_id.is_not(None))
+    rows = session.scalars(sa.select(Invitation).where(*where).order_by(Invitation.id))
+    return tuple(view for view in views_of(session, rows) if view.waits_for_us)
+
+
+def _unsettled() -> sa.ColumnElement[bool]:
+    answered = Invitation.state.in_([InvitationState.redirected, InvitationState.declined])
+    return (Invitation.state == InvitationState.pending) | (answered & Invitation.settled_at.is_(None))
+
+
+@db.prepared
+def _any_unsettled() -> sa.Executable:
+    return sa.select(Invitation.id).where(_unsettled()).limit(1)

@@ -1,0 +1,466 @@
+"""Invitations: how a person comes to a seat. Use cases.
+
+The link holds a token of 256 bits; here is only its hash, in the outbox it is encrypted and wiped
+once sent, and no page shows it, so staff cannot come by a member's link. Opening the link changes
+nothing (mail scanners open links); answering does.
+"""
+
+from __future__ import annotations
+
+import re
+import secrets
+import unicodedata
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from datetime import timedelta
+from hashlib import sha256
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import (
+    Act,
+    Factor,
+    FactorKind,
+    Permission,
+    Role,
+    about_of,
+    about_typed,
+    new_id,
+    require,
+)
+from portal.core.errors import Conflict, Invalid, NotFound, Problem
+from portal.core.i18n.messages import LANGUAGES, SOURCE, Sentence, say
+from portal.core.state_machine import move
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key, address_problem
+from portal.members.dto import Accepted, InvitationView, SeatView
+from portal.members.invitations.dto import message_key, view_of, views_of
+from portal.members.models import INVITATION_MOVES, Association, Invitation, InvitationState, Member, Seat
+from portal.members.registry.service import member_names
+from portal.members.seats.service import (
+    authority_problem,
+    check_roles,
+    end_handed_over,
+    make_seat,
+    require_administrator,
+)
+from portal.notifications import outbox
+
+VALID_FOR: Final = timedelta(days=14)
+
+
+def token_hash(token: str) -> str:
+    """How a token is kept. It has 256 random bits, so a fast hash is enough."""
+    return sha256(token.encode()).hexdigest()
+
+
+# --- sending --------------------------------------------------------------------------------------
+
+
+def invite(
+    session: Session,
+    act: Act,
+    *,
+    email: str,
+    name: str,
+    roles: Collection[Role],
+    member_id: str | None,
+    language: str | None = None,
+    title: Mapping[str, str] | None = None,
+    authority: str = "",
+) -> InvitationView:
+    """Offer a person a seat at a member (None: at the association), by mail.
+
+    Raises `ProofNeeded` without a proof for this address, member and roles; `Invalid` for a bad address,
+    `Conflict` where the address is invited or seated there already.
+    """
+    _require(act, Permission.invitation_send, member_id, about_invited(member_id, email, roles))
+    if problem := authority_problem(roles, authority):
+        raise Invalid([*_problems(email, name), Problem("authority", problem)])
+    return offer(
+        session, act, email=email, name=name, roles=roles, member_id=member_id, language=language,
+        title=title, authority=authority, by_staff=act.is_staff,
+    )  # fmt: skip
+
+
+def about_invited(member_id: str | None, email: str, roles: Collection[Role]) -> str:
+    """What the proof for an invitation is bound to: the member, who is invited, and as what."""
+    return about_typed(about_of("invite", member_id), [email], [role.value for role in roles])
+
+
+def offer(
+    session: Session,
+    act: Act,
+    *,
+    email: str,
+    name: str,
+    roles: Collection[Role],
+    member_id: str | None,
+    by_staff: bool,
+    language: str | None = None,
+    title: Mapping[str, str] | None = None,
+    authority: str = "",
+    follows: Invitation | None = None,
+    instead_of: str | None = None,
+) -> InvitationView:
+    """The offer itself, for this room: `invite` after its checks, or what takes an invitation up.
+
+    Whoever calls it has asked for the proof, of just this grant (decision 0014). *instead_of*: the seat that
+    is handed over and ends when this is accepted; then the authority is claimed anew, and none is stated.
+    Without *by_staff* nobody stands for the authority: a signatory's role then waits to be verified.
+    """
+    _require(act, Permission.invitation_send, member_id, to_look=True)
+    if problems := _problems(email, name):
+        raise Invalid(problems)
+    person = identity.find_person(session, email)
+    check_roles(act, member_id, roles, for_self=person is not None and person.id == act.person_id)
+    if member_id is not None:
+        # Two invitations of one address at once take turns here.
+        refuse_left(db.lock(session, Member, member_id))
+    refuse_second(session, act, email, member_id)
+    row, token = _add(
+        session, act, email=email, name=name, roles=roles, member_id=member_id, language=language,
+        title=title or {}, authority=authority, by_staff=by_staff, follows=follows,
+    )  # fmt: skip
+    row.instead_of = instead_of
+    _mail(session, act, row, token)
+    return view_of(session, row)
+
+
+def refuse_left(member: Member) -> None:
+    """`Conflict` where the member has left the association: nobody comes to a seat there any more."""
+    if member.left_at is not None:
+        raise Conflict(say("This company is no longer a member of the association."))
+
+
+def _problems(email: str, name: str) -> list[Problem]:
+    found = (("email", address_problem(email)), ("name", name_problem(name) if name.strip() else None))
+    return [Problem(where, sentence) for where, sentence in found if sentence is not None]
+
+
+def name_problem(name: str) -> Sentence | None:
+    """What is wrong with a name that the portal will write into a mail and beside a signature, or None.
+
+    A line break in it would let whoever invites write sentences of their own under the association's
+    name; a direction mark lets one name look like another (UAX #9; Trojan Source, CVE-2021-42574).
+    """
+    if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
+        return say("There are invisible control characters in this text; type it again.")
+    return identity.name_problem(name)
+
+
+def refuse_second(session: Session, act: Act, email: str, member_id: str | None) -> None:
+    """`Conflict` where the address is invited or seated there already (for this room)."""
+    waiting = session.scalars(
+        sa.select(Invitation).where(
+            Invitation.email_key == address_key(email),
+            Invitation.member_id == member_id,
+            Invitation.state == InvitationState.pending,
+            Invitation.expires_at > act.at,
+        )
+    ).first()
+    if waiting is not None:
+        raise Conflict(say("%(email)s is invited already. Send that invitation again instead.", email=email))
+    person = identity.find_person(session, email)
+    if person is not None:
+        seat = sa.select(Seat.id).where(
+            Seat.person_id == person.id, Seat.member_id == member_id, Seat.ended_at.is_(None)
+        )
+        if session.scalar(seat) is not None:
+            raise Conflict(say("%(email)s has a seat there already. Change its roles instead.", email=email))
+
+
+def _add(
+    session: Session,
+    act: Act,
+    *,
+    email: str,
+    name: str,
+    roles: Collection[Role],
+    member_id: str | None,
+    language: str | None,
+    title: Mapping[str, str],
+    authority: str,
+    by_staff: bool,
+    follows: Invitation | None = None,
+) -> tuple[Invitation, str]:
+    association = session.get(Association, 1)
+    chosen = language or (association.language if association else SOURCE)
+    token = secrets.token_urlsafe(32)
+    row = Invitation(
+        id=new_id(), member_id=member_id, email=email.strip(), email_key=address_key(email),
+        name=name.strip(), language=chosen if chosen in LANGUAGES else SOURCE,
+        roles=sorted(role.value for role in roles), title={key: text for key, text in title.items() if text},
+        authority=authority.strip(), token_hash=token_hash(token), state=InvitationState.pending,
+        created_at=act.at, sent_at=act.at, sendings=1, expires_at=act.at + VALID_FOR,
+        invited_by=act.person_id, by_staff=by_staff, remind=True, reminders=0,
+        follows_id=follows.id if follows else None,
+    )  # fmt: skip
+    session.add(row)
+    session.flush()
+    log.append(session, act, "members:invitation:sent", row.id, {"member": member_id, "roles": row.roles})
+    return row, token
+
+
+def _mail(session: Session, act: Act, row: Invitation, token: str, *, reminder: bool = False) -> None:
+    names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
+    association = session.get(Association, 1)
+    known = identity.find_person(session, row.email)  # who has an account has chosen a language
+    inviter = identity.people(session, [row.invited_by]).get(row.invited_by) if row.invited_by else None
+    outbox.add(
+        session, act, key=message_key(row.id, row.sendings), to=row.email,
+        language=known.language if known else row.language,
+        template="invitation_reminder" if reminder else "invitation",
+        context={
+            "name": row.name, "member_names": names and dict(names),
+            "association_names": association.names if association else {},
+            "contact": association.contact if association else "",
+            "invited_by": inviter.name if inviter else "", "expires_at": row.expires_at.isoformat(),
+        },
+        secret={"path": f"/invitation/{token}"},
+    )  # fmt: skip
+
+
+def resend_invitation(session: Session, act: Act, *, invitation_id: str) -> InvitationView:
+    """Send it again: with a new link, valid for 14 days from now. The old link is worth nothing."""
+    row = managed(session, act, Permission.invitation_follow, invitation_id)
+    if row.state is not InvitationState.pending:
+        raise Conflict(say("This invitation has been answered or withdrawn."))
+    row.sent_at, row.expires_at = act.at, act.at + VALID_FOR
+    row.reminders, row.reminded_at = 0, None
+    _send_anew(session, act, row)
+    log.append(session, act, "members:invitation:resent", row.id, {"sendings": row.sendings})
+    return view_of(session, row)
+
+
+def _send_anew(session: Session, act: Act, row: Invitation, *, reminder: bool = False) -> None:
+    """A new mail with a new link; what was sent before is worth nothing, what waits is not sent."""
+    outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
+    token = secrets.token_urlsafe(32)
+    row.token_hash = token_hash(token)
+    row.sendings += 1
+    session.flush()
+    _mail(session, act, row, token, reminder=reminder)
+
+
+def remind(session: Session, act: Act, row: Invitation) -> None:
+    """One reminder (for this room, of a row that is locked and due); the invitation expires as before."""
+    row.reminders += 1
+    row.reminded_at = act.at
+    _send_anew(session, act, row, reminder=True)
+    log.append(session, act, "members:invitation:reminded", row.id, {"reminders": row.reminders})
+
+
+def revoke_invitation(session: Session, act: Act, *, invitation_id: str) -> str | None:
+    """Withdraw it: the link is worth nothing from now on. Returns the member's id (None: the association)."""
+    row = managed(session, act, Permission.invitation_revoke, invitation_id)
+    take_back(session, act, row)
+    return row.member_id
+
+
+def take_back(session: Session, act: Act, row: Invitation) -> None:
+    """The withdrawal itself, of a row that is locked (for this room, after its checks)."""
+    row.state = move(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
+    session.flush()
+    outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
+    log.append(session, act, "members:invitation:revoked", row.id, {})
+
+
+def _require(
+    act: Act, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
+) -> None:
+    require(act, permission, member_id=member_id, about=about, to_look=to_look)
+    if member_id is None and not act.is_staff:
+        raise NotFound
+
+
+def managed(
+    session: Session, act: Act, permission: Permission, invitation_id: str, about: str = ""
+) -> Invitation:
+    """The invitation, locked, if the act may manage it (for this room); told of to nobody else.
+
+    *about*: what the proof is to be bound to, where *permission* needs one.
+    """
+    found = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
+    if found is None:
+        raise NotFound
+    _require(act, permission, found[0], about)
+    require_administrator(act, found[0])
+    return db.lock(session, Invitation, invitation_id)
+
+
+def require_reading(act: Act, member_id: str | None) -> None:
+    """Stop unless the act may see the invitations of a member, None: of the association (for this room)."""
+    _require(act, Permission.seat_read, member_id)
+
+
+def list_invitations(session: Session, act: Act, *, member_id: str | None) -> tuple[InvitationView, ...]:
+    """The invitations of a member (None: of the association), newest first, each with its message's state."""
+    require_reading(act, member_id)
+    query = sa.select(Invitation).where(Invitation.member_id == member_id).order_by(Invitation.id.desc())
+    return views_of(session, session.scalars(query))
+
+
+def has_pending_invitations(session: Session) -> bool:
+    """Return True if any invitation is unanswered, even an expired one. The caller checks access."""
+    pending = sa.select(Invitation.id).where(Invitation.state == InvitationState.pending)
+    return session.scalar(pending.limit(1)) is not None
+
+
+def called(row: Invitation) -> Sentence:
+    """How a refusal names the invitation."""
+    return say("The invitation of %(email)s", email=row.email)
+
+
+# --- answering ------------------------------------------------------------------------------------
+
+
+_TOKEN: Final = re.compile(r"[A-Za-z0-9_-]{43}", re.ASCII)
+
+
+def _hash_of_link(token: str) -> str:
+    """What a link's token is looked for by; for what no link of ours has, something that nothing has."""
+    return token_hash(token) if _TOKEN.fullmatch(token) else ""
+
+
+def _by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
+    """The invitation of a link. `NotFound`, always in the same words, for what is or was none."""
+    query = sa.select(Invitation).where(Invitation.token_hash == hashed)
+    query = query.with_for_update() if lock else query
+    row = session.scalars(query.execution_options(populate_existing=True)).first()
+    if row is None:
+        raise NotFound(
+            say("This link is not (or no longer) valid. Ask the association for a new invitation.")
+        )
+    return row
+
+
+def read_invitation(session: Session, _act: Act, *, token: str) -> InvitationView:
+    """What the holder of the link is offered, answered or not. Changes nothing.
+
+    Raises `NotFound` for a link that never was, or was replaced by a newer one.
+    """
+    return view_of(session, _by_hash(session, _hash_of_link(token), lock=False), to_holder=True)
+
+
+def answerable_link(session: Session, act: Act, token: str) -> Invitation:
+    """As `answerable`, by the link's token."""
+    return answerable(session, act, _hash_of_link(token))
+
+
+def answerable(session: Session, act: Act, hashed: str) -> Invitation:
+    """The row of the invitation with this token hash, locked, while it can be answered (for this room)."""
+    row = _by_hash(session, hashed, lock=True)
+    if row.state is InvitationState.accepted:
+        raise Conflict(say("This invitation was accepted already. Sign in with your password."))
+    if row.state is InvitationState.redirected:
+        raise Conflict(say("You have named a colleague instead. Ask the association for a new invitation."))
+    if row.state is not InvitationState.pending:
+        raise Conflict(say("This invitation was declined or withdrawn. Ask the association for a new one."))
+    if act.at >= row.expires_at:
+        raise Conflict(say("This invitation has expired. Ask the association to send it again."))
+    if row.member_id is not None:
+        refuse_left(db.lock(session, Member, row.member_id))
+    return row
+
+
+def accept_invitation(
+    session: Session, act: Act, *, token: str, name: str = "", password: str | None = None
+) -> Accepted:
+    """Take the offered seat; once. A stranger gives name and password and is signed in by this.
+
+    Whoever has an account with the invited address must be signed in to it: the link alone never
+    opens an existing account. Raises `Conflict` with a sentence for every other state of things.
+    """
+    row = answerable_link(session, act, token)
+    person = identity.find_person(session, row.email)
+    if act.person_id is not None and (person is None or person.id != act.person_id):
+        raise Conflict(
+            say(
+                "You are signed in as somebody else than the invited person. "
+                "Sign out, then open the link again."
+            )
+        )
+    if person is not None and act.person_id is None:
+        raise Conflict(say("You have an account with this address. Sign in, then open the link again."))
+    entered = None
+    if person is None:
+        if problem := name_problem(name or row.name):
+            raise Invalid([Problem("name", problem)])
+        if password is None:
+            raise Invalid([Problem("password", say("Choose a password."))])
+        person = identity.create_person(
+            session,
+            act,
+            email=row.email,
+            name=name or row.name,
+            language=act.language,
+            password=password,
+        )
+    seat = take_seat(session, replace(act, person_id=person.id), row)
+    if act.person_id is None:
+        entered = identity.open_session(
+            session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
+        )
+    return Accepted(person.id, seat.id, row.member_id, entered)
+
+
+def take_seat(session: Session, act: Act, row: Invitation) -> SeatView:
+    """Give the act's person the offered seat, which has been found to be theirs (for this room)."""
+    assert act.person_id is not None
+    row.state = move(INVITATION_MOVES, row.state, InvitationState.accepted, called(row))
+    row.answered_at = act.at
+    seat = make_seat(
+        session, act, person_id=act.person_id, member_id=row.member_id,
+        roles=[Role(role) for role in row.roles], title=row.title, authority=row.authority,
+        verified=row.by_staff, verified_by=row.invited_by, verified_name=row.name or None,
+        # Who took a seat over, or was named by a colleague, has an authority once one is claimed.
+        claim=row.instead_of is None and (row.by_staff or bool(row.authority)),
+    )  # fmt: skip
+    if row.instead_of is not None and row.instead_of != seat.id:
+        end_handed_over(session, act, row.instead_of)
+    log.append(session, act, "members:invitation:accepted", row.id, {"seat": seat.id})
+    return seat
+
+
+def decline_invitation(session: Session, act: Act, *, token: str, reason: str) -> None:
+    """Turn the offer down, with the reason in one's own words. `redirect_invitation` names a colleague."""
+    row = answerable_link(session, act, token)
+    if len(reason) > 2_000:
+        raise Invalid([Problem("reason", say("At most %(n)s characters.", n=2_000))])
+    row.state = move(INVITATION_MOVES, row.state, InvitationState.declined, called(row))
+    row.answered_at, row.reason = act.at, reason.strip() or None
+    session.flush()
+    log.append(session, act, "members:invitation:declined", row.id, {})
+
+
+def create_first_administrator(session: Session, act: Act, *, email: str, name: str) -> str:
+    """Invite the first administrator; the token of the link, which the command line prints.
+
+    Only while the association has no administrator, and only from the command line: there is nobody
+    yet who could send the mail's sender an answer, so the link is shown and not mailed.
+    """
+    require(act, Permission.association_edit)
+    if Role.system not in act.roles:
+        raise NotFound
+    seats = session.scalars(sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)))
+    if any(Role.administrator.value in seat.roles for seat in seats):
+        raise Conflict(say("There is an administrator already; administrators invite further staff."))
+    if problem := address_problem(email):
+        raise Invalid([Problem("email", problem)])
+    pending = sa.select(Invitation).where(
+        Invitation.member_id.is_(None),
+        Invitation.email_key == address_key(email),
+        Invitation.state == InvitationState.pending,
+    )
+    for old in session.scalars(pending):
+        old.state = move(INVITATION_MOVES, old.state, InvitationState.revoked, called(old))
+    _, token = _add(
+        session, act, email=email, name=name, roles=[Role.administrator, Role.case_manager], member_id=None,
+        language=act.language, title={}, authority="", by_staff=True,
+    )  # fmt: skip
+    return token

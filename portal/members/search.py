@@ -1,0 +1,79 @@
+"""Members and people by any script or reading. Reads only; whose they are is asked here."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Act, Permission, Role, require
+from portal.core.normalization import Words
+from portal.identity import service as identity
+from portal.members.dto import SeatView
+from portal.members.models import Authority, AuthorityState, Member, Seat
+from portal.members.seats.service import seat_views
+
+
+def find_members(session: Session, act: Act, *, words: Words) -> dict[str, str]:
+    """Ids of the members whose names, reading or codes have *words*, with what is kept to find them by.
+
+    For staff; who acts for a member finds none, not even its own: there is nothing to look for.
+    """
+    if not act.is_staff or not act.may(Permission.member_read):
+        return {}
+    query = sa.select(Member.id, Member.search_key).where(
+        Member.left_at.is_(None), db.holds(Member.search_key, words)
+    )
+    return dict(session.execute(query).tuples().all())
+
+
+def find_people(session: Session, act: Act, *, words: Words) -> dict[str, str]:
+    """The same of people with a live seat: for staff anybody's, for a member's manager its own people's."""
+    if not act.may(Permission.seat_read):
+        return {}
+    seated = set(session.scalars(sa.select(Seat.person_id).where(*_visible(act))))
+    if act.is_staff:
+        found = identity.find_people(session, words=words)
+        return {person_id: kept for person_id, kept in found.items() if person_id in seated}
+    return identity.find_people(session, words=words, among=seated)
+
+
+def seats_of_people(
+    session: Session, act: Act, *, person_ids: Iterable[str]
+) -> Mapping[str, tuple[SeatView, ...]]:
+    """The live seats of people by person id, as far as the act may see them."""
+    query = sa.select(Seat).where(*_visible(act), Seat.person_id.in_(list(person_ids))).order_by(Seat.id)
+    found: dict[str, tuple[SeatView, ...]] = {}
+    for view in seat_views(session, session.scalars(query)):
+        found[view.person_id] = (*found.get(view.person_id, ()), view)
+    return found
+
+
+def with_signatory(session: Session, act: Act, *, member_ids: Iterable[str] | None = None) -> frozenset[str]:
+    """Which members (of *member_ids*, or of all) have somebody who may sign off, verified."""
+    require(act, Permission.member_read)
+    rows = _verified(session) if member_ids is None else _verified_at(session, tuple(member_ids))
+    views = seat_views(session, [seat for seat in rows if Role.signatory.value in seat.roles])
+    return frozenset(view.member_id for view in views if view.member_id and Role.signatory in view.roles)
+
+
+def _with_authority(whose: sa.ColumnElement[bool]) -> sa.Select[Seat]:
+    verified = sa.exists().where(Authority.seat_id == Seat.id, Authority.state == AuthorityState.verified)
+    return sa.select(Seat).where(whose, Seat.ended_at.is_(None), verified)
+
+
+@db.prepared
+def _verified() -> sa.Select[Seat]:
+    return _with_authority(Seat.member_id.is_not(None))
+
+
+@db.prepared
+def _verified_at(member_ids: tuple[str, ...]) -> sa.Select[Seat]:
+    return _with_authority(Seat.member_id.in_(member_ids))
+
+
+def _visible(act: Act) -> list[sa.ColumnElement[bool]]:
+    mine = [] if act.is_staff else [Seat.member_id == (act.member_id or "")]
+    return [Seat.ended_at.is_(None), *mine]

@@ -1,0 +1,34 @@
+"""What a person is told about a seat that somebody else gave, changed or ended."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Act, new_id
+from portal.identity import service as identity
+from portal.members.models import Seat
+from portal.members.registry.service import member_names
+from portal.notifications import outbox
+
+What = Literal["given", "changed", "ended"]
+_EVENTS: Final = {
+    "given": identity.EventKind.seat_given,
+    "changed": identity.EventKind.seat_changed,
+    "ended": identity.EventKind.seat_ended,
+}
+
+
+def seat(session: Session, act: Act, row: Seat, what: What) -> None:
+    """Tell the holder of *row* what happened to the seat, unless it is the holder who did it."""
+    identity.note_event(session, act, row.person_id, _EVENTS[what])
+    if act.person_id in {None, row.person_id}:  # the command line, the demonstration; or oneself
+        return
+    person = identity.people(session, [row.person_id])[row.person_id]
+    names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
+    outbox.add(
+        session, act, key=f"identity:seat:{new_id()}", to=person.email, language=person.language,
+        template="identity/seat",
+        context={"name": person.name, "what": what, "member_names": names and dict(names)},
+    )  # fmt: skip

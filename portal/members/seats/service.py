@@ -1,0 +1,455 @@
+"""Seats: who may act for which member, and as what. Use cases."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session, aliased
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import (
+    MEMBER_ROLES,
+    STAFF_ROLES,
+    Act,
+    Permission,
+    Role,
+    about_of,
+    about_typed,
+    new_id,
+    require,
+)
+from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem
+from portal.core.i18n.messages import Sentence, say
+from portal.identity import service as identity
+from portal.members.authority_rules import BINDING, MAX_WORDS, Basis, Standing, effective
+from portal.members.dto import Recipient, SeatView
+from portal.members.models import Authority, AuthorityState, Member, Seat
+from portal.members.seats import authority_store, emails
+
+ROLES: Final = "roles"
+"""What the proof for changing roles is bound to, beside the seat and the roles."""
+END: Final = "end"
+"""What the proof for ending a seat is bound to, beside the seat."""
+_AT_ONCE: Final = 5_000
+"""Ids in one statement; SQLite allows 32,766 parameters."""
+_BASIS: Final = ("kind", "basis", "document_date", "valid_until")
+_LIVE: Final = Seat.ended_at.is_(None)
+
+
+def seat_views(session: Session, rows: Iterable[Seat]) -> tuple[SeatView, ...]:
+    """The frozen values of rows, in their order (for this room)."""
+    ids = tuple(row.id for row in rows)
+    found: dict[str, Any] = {}
+    for start in range(0, len(ids), _AT_ONCE):
+        found.update((row.id, row) for row in _with_ids(session, ids[start : start + _AT_ONCE]))
+    return _views(session, (found[one] for one in ids))
+
+
+def _whole(*which: sa.ColumnElement[bool]) -> sa.Executable:
+    """Seats with person, member and claims: at most one is verified, and one waits (unique indexes)."""
+    person, verifier = identity.directory("seated"), identity.directory("verifier")
+    stands, waits = aliased(Authority), aliased(Authority)
+    columns = (
+        Seat, person.c.name, person.c.email, person.c.language, person.c.disabled, Member.names,
+        stands.verified_at, stands.verified_name, verifier.c.name.label("verifier"),
+        *(getattr(stands, name).label(f"stands_{name}") for name in ("id", *_BASIS)),
+        *(getattr(waits, name).label(f"waits_{name}") for name in ("id", *_BASIS)),
+    )  # fmt: skip
+    return (
+        sa.select(*columns)
+        .join_from(Seat, person, person.c.id == Seat.person_id)
+        .outerjoin(Member, Member.id == Seat.member_id)
+        .outerjoin(stands, (stands.seat_id == Seat.id) & (stands.state == AuthorityState.verified))
+        .outerjoin(waits, (waits.seat_id == Seat.id) & (waits.state == AuthorityState.claimed))
+        .outerjoin(verifier, verifier.c.id == stands.verified_by)
+        .where(*which)
+        .order_by(Seat.id)
+    )
+
+
+def _views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
+    at = db.time_of(session)
+    views = []
+    for row in rows:
+        granted = frozenset(map(Role, row.roles))
+        standing = row.stands_id and Standing(
+            row.stands_id, _basis(row, "stands"), row.verified_at, row.verified_name, row.verifier or ""
+        )
+        views.append(
+            SeatView(
+                row.id, row.person_id, row.name, row.email, row.language, row.member_id, row.names,
+                effective(granted, standing, name=row.name, at=at), granted, row.title, standing,
+                row.waits_id, row.waits_id and _basis(row, "waits"), row.ended_at, row.disabled,
+            )
+        )  # fmt: skip
+    return tuple(views)
+
+
+def _basis(row: Any, claim: str) -> Basis:
+    return Basis(*(getattr(row, f"{claim}_{name}") for name in _BASIS))
+
+
+@db.prepared
+def _with_ids(ids: tuple[str, ...]) -> sa.Executable:
+    return _whole(Seat.id.in_(ids))
+
+
+@db.prepared
+def _of_person(person_id: str) -> sa.Executable:
+    return _whole(Seat.person_id == person_id, _LIVE)
+
+
+@db.prepared
+def _of_members(member_ids: tuple[str, ...]) -> sa.Executable:
+    return _whole(Seat.member_id.in_(member_ids), _LIVE)
+
+
+@db.prepared
+def _of_association() -> sa.Executable:
+    return _whole(Seat.member_id.is_(None), _LIVE)
+
+
+@db.prepared
+def _recipients(member_id: str) -> sa.Executable:
+    person = identity.directory("seated")
+    return (
+        sa.select(Seat.id, person.c.email, person.c.language, person.c.name, Member.names)
+        .where(person.c.id == Seat.person_id, Member.id == Seat.member_id)
+        .where(Seat.member_id == member_id, _LIVE, ~person.c.disabled)
+        .order_by(Seat.id)
+    )
+
+
+def seats_of(session: Session, person_id: str) -> tuple[SeatView, ...]:
+    """The live seats of a person, oldest first."""
+    return _views(session, _of_person(session, person_id))
+
+
+def seat_for_session(session: Session, person_id: str, seat_id: str | None) -> tuple[SeatView | None, int]:
+    """The seat a session acts from, and how many live seats its person has.
+
+    The chosen one while it is live; the only one if none was chosen yet; else None, and the person
+    chooses. A session whose seat has ended never moves to another by itself: the person would go on
+    for another company without having said so.
+    """
+    seats = seats_of(session, person_id)
+    chosen = next((seat for seat in seats if seat.id == seat_id), None)
+    if seat_id is None and len(seats) == 1:
+        chosen = seats[0]
+    return chosen, len(seats)
+
+
+def seat(session: Session, seat_id: str) -> SeatView:
+    """A seat by id, live or ended. Raises `NotFound`."""
+    found = db.first(_views(session, _with_ids(session, (seat_id,))))
+    if found is None:
+        raise NotFound
+    return found
+
+
+def get_seat(session: Session, act: Act, *, seat_id: str) -> SeatView:
+    """A seat that the act may read; `NotFound` else."""
+    view = seat(session, seat_id)
+    require_seats(act, Permission.seat_read, view.member_id)
+    return view
+
+
+def list_seats(session: Session, act: Act, *, member_id: str | None) -> tuple[SeatView, ...]:
+    """The live seats of a member (None: of the association)."""
+    require_seats(act, Permission.seat_read, member_id)
+    return _with_the_resting(session, member_id)
+
+
+def live_seats(session: Session, member_id: str | None, *roles: Role) -> tuple[SeatView, ...]:
+    """The live seats of a member (None: of the association); with *roles*, those that have one of them.
+
+    For other rooms (whom to write to, who has to countersign); the caller decides who may see it.
+    """
+    return tuple(
+        seat
+        for seat in _with_the_resting(session, member_id)
+        if not seat.rests and (not roles or seat.roles & set(roles))
+    )
+
+
+def recipients(session: Session, member_id: str) -> tuple[Recipient, ...]:
+    """Everybody with a live seat at a member whose account is not disabled: those that `live_seats` gives."""
+    return tuple(Recipient(*row) for row in _recipients(session, member_id))
+
+
+def live_seats_of(
+    session: Session, member_ids: Iterable[str], *roles: Role
+) -> Mapping[str, tuple[SeatView, ...]]:
+    """As `live_seats`, of many members in as few statements as of one; members without any are left out."""
+    ids = sorted(set(member_ids))
+    rows: list[Any] = []
+    for start in range(0, len(ids), _AT_ONCE):
+        rows += _of_members(session, tuple(ids[start : start + _AT_ONCE]))
+    seats = [seat for seat in _views(session, rows) if not roles or seat.roles & set(roles)]
+    found: dict[str, tuple[SeatView, ...]] = {}
+    for seat in seats:
+        if seat.member_id is not None and not seat.rests:
+            found[seat.member_id] = (*found.get(seat.member_id, ()), seat)
+    return found
+
+
+def _with_the_resting(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
+    """As `live_seats`, with those of people whose account is disabled: such seats rest."""
+    rows = _of_association(session) if member_id is None else _of_members(session, (member_id,))
+    return _views(session, rows)
+
+
+def require_seats(
+    act: Act, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
+) -> None:
+    """As `require`; the association's seats do not exist for members."""
+    require(act, permission, member_id=member_id, about=about, to_look=to_look)
+    if member_id is None and not act.is_staff:
+        raise NotFound
+
+
+def require_administrator(act: Act, member_id: str | None) -> None:
+    """The association's own seats and invitations are its administrators', not every case manager's."""
+    if member_id is None and not act.roles & {Role.administrator, Role.system}:
+        raise Forbidden(say("Only an administrator of the association manages its seats and invitations."))
+
+
+def authority_problem(roles: Collection[Role], authority: str) -> Sentence | None:
+    """What is wrong with the basis on which somebody is to have *roles*, or None."""
+    if Role.signatory in roles and not authority.strip():
+        return say("Say on what basis this person may sign for the company, for example the office held.")
+    return say("At most %(n)s characters.", n=MAX_WORDS) if len(authority) > MAX_WORDS else None
+
+
+def check_roles(act: Act, member_id: str | None, roles: Collection[Role], *, for_self: bool) -> None:
+    """Refuse roles that this kind of seat cannot have, and a signatory's role given to oneself."""
+    allowed = STAFF_ROLES if member_id is None else MEMBER_ROLES
+    if not roles or not set(roles) <= allowed:
+        raise Conflict(say("Choose at least one role, of those that this seat can have."))
+    if member_id is None and Role.system not in act.roles and Role.administrator not in act.roles:
+        raise Forbidden(say("Only an administrator of the association gives its roles."))
+    if for_self and Role.system not in act.roles:
+        raise Forbidden(say("Nobody gives a role to themselves. Ask somebody else who manages these seats."))
+
+
+def add_seat(
+    session: Session,
+    act: Act,
+    *,
+    person_id: str,
+    member_id: str | None,
+    roles: Collection[Role],
+    title: Mapping[str, str] | None = None,
+    authority: str = "",
+) -> SeatView:
+    """Give a person a seat at once, without an invitation (command line, demonstration, staff).
+
+    The authority counts as verified if the association itself acts.
+    """
+    require_seats(
+        act,
+        Permission.seat_manage,
+        member_id,
+        about_typed(about_of("add", person_id, member_id), [role.value for role in roles]),
+    )
+    check_roles(act, member_id, roles, for_self=person_id == act.person_id)
+    if problem := authority_problem(roles, authority):
+        raise Invalid([Problem("authority", problem)])
+    if member_id is not None:
+        db.lock(session, Member, member_id)
+    return make_seat(
+        session, act, person_id=person_id, member_id=member_id, roles=roles, title=title or {},
+        authority=authority, verified=act.is_staff, verified_by=act.person_id,
+    )  # fmt: skip
+
+
+def make_seat(
+    session: Session,
+    act: Act,
+    *,
+    person_id: str,
+    member_id: str | None,
+    roles: Collection[Role],
+    title: Mapping[str, str],
+    authority: str,
+    verified: bool,
+    verified_by: str | None,
+    verified_name: str | None = None,
+    claim: bool = True,
+) -> SeatView:
+    """The row itself (for this room, after its checks). An existing live seat gains the roles.
+
+    A role that binds comes with a claim of *authority*, which waits unless the association vouches for it
+    (*verified*). *verified_name* is the name that whoever vouches knows (None: the person's own);
+    *verified_by* is whose word it is, verified or not. Without *claim* the role has no effect until somebody
+    claims the authority for it.
+    """
+    where = (Seat.person_id == person_id, Seat.member_id == member_id, Seat.ended_at.is_(None))
+    row = session.scalars(sa.select(Seat).where(*where).with_for_update()).first()
+    if row is None:
+        row = Seat(
+            id=new_id(), person_id=person_id, member_id=member_id, roles=[], title={}, created_at=act.at
+        )
+        session.add(row)
+    row.roles = sorted({*row.roles, *(role.value for role in roles)})
+    row.title = {**row.title, **title}
+    session.flush()
+    if set(roles) & BINDING and claim:
+        basis = authority_store.stated(authority, staff=member_id is None)
+        own = identity.people(session, [person_id])[person_id].name
+        if verified:
+            authority_store.vouch(session, act, row, basis, by=verified_by, name=verified_name or own)
+        else:
+            authority_store.add(session, act, row, basis, claimed_by=verified_by)
+    log.append(
+        session,
+        act,
+        "members:seat:given",
+        row.id,
+        {"member": member_id, "roles": row.roles, "verified": verified},
+    )
+    if act.person_id != person_id:  # who has just accepted an invitation knows
+        identity.revoke_sessions_of_seat(session, act, seat_id=row.id)
+        emails.seat(session, act, row, "given")
+    return seat(session, row.id)
+
+
+def grant_roles(
+    session: Session,
+    act: Act,
+    *,
+    seat_id: str,
+    roles: Collection[Role],
+    title: Mapping[str, str] | None = None,
+) -> SeatView:
+    """Set a seat's roles. One that binds is not given here but claimed (`authority.claim_authority`).
+
+    What it rested on ends with it: whoever gets it again needs another authority. Raises `Conflict`.
+    """
+    about = about_typed(about_of(ROLES, seat_id), [role.value for role in roles])
+    row = managed(session, act, Permission.seat_manage, seat_id, about)
+    had = {Role(role) for role in row.roles}
+    new = set(roles) - had
+    check_roles(act, row.member_id, roles, for_self=bool(new) and row.person_id == act.person_id)
+    if new & BINDING:
+        raise Conflict(
+            say("Nobody is made a signatory or an officer here: claim the authority for the person.")
+        )
+    row.roles = sorted(role.value for role in roles)
+    row.title = dict(title) if title is not None else row.title
+    session.flush()
+    _keep_an_administrator(session, row, Role.administrator in had)
+    _keep_a_manager(session, act, row, Role.manager in had)
+    if had & BINDING - set(roles):
+        authority_store.close(session, act, row, reason=None)
+    if had != set(roles):
+        identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
+        emails.seat(session, act, row, "changed")
+    log.append(session, act, "members:seat:changed", row.id, {"member": row.member_id, "roles": row.roles})
+    return seat(session, row.id)
+
+
+def end_seat(session: Session, act: Act, *, seat_id: str) -> None:
+    """End a seat, and the sessions that act from it. What was signed from it stays."""
+    row = managed(session, act, Permission.seat_manage, seat_id, about_of(END, seat_id))
+    end_row(session, act, row)
+    _keep_an_administrator(session, row, Role.administrator.value in row.roles)
+    _keep_a_manager(session, act, row, Role.manager.value in row.roles)
+
+
+def end_row(session: Session, act: Act, row: Seat, *, tell: bool = True) -> None:
+    """The end itself, of a row that is locked (for this room, after its checks). *tell*: by mail."""
+    row.ended_at = act.at
+    session.flush()
+    identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
+    log.append(session, act, "members:seat:ended", row.id, {"member": row.member_id})
+    if tell:
+        emails.seat(session, act, row, "ended")
+
+
+def end_handed_over(session: Session, act: Act, seat_id: str) -> None:
+    """The colleague has taken over: the seat ends, unless it has ended before."""
+    row = db.lock(session, Seat, seat_id)
+    if row.ended_at is None:
+        end_row(session, act, row)
+
+
+def managed(session: Session, act: Act, permission: Permission, seat_id: str, about: str) -> Seat:
+    """The live seat, locked, if the act may do this to it; checked before its existence is told.
+
+    *about*: what the proof is to be bound to.
+    """
+    member_id = session.execute(sa.select(Seat.member_id).where(Seat.id == seat_id)).first()
+    if member_id is None:
+        raise NotFound
+    require_seats(act, permission, member_id[0], about)
+    require_administrator(act, member_id[0])
+    row = db.lock(session, Seat, seat_id)
+    if row.ended_at is not None:
+        raise Conflict(say("This seat has ended."))
+    return row
+
+
+def last_manager(session: Session, seat_id: str) -> bool:
+    """Whether nobody else manages the seats of the member that this live seat is at."""
+    row = session.get_one(Seat, seat_id)
+    return (
+        row.member_id is not None
+        and Role.manager.value in row.roles
+        and not _managers(session, row, lock=False)
+    )
+
+
+def _managers(session: Session, besides: Seat, *, lock: bool) -> bool:
+    query = sa.select(Seat).where(
+        Seat.member_id == besides.member_id, Seat.ended_at.is_(None), Seat.id != besides.id
+    )
+    rows = session.scalars(query.with_for_update() if lock else query)
+    return any(Role.manager.value in one.roles for one in rows)
+
+
+def _keep_a_manager(session: Session, act: Act, changed: Seat, was_manager: bool) -> None:
+    """A member that nobody manages can invite nobody; only the association may leave it so, knowing it."""
+    if changed.member_id is None or not was_manager or act.is_staff:
+        return
+    if changed.ended_at is None and Role.manager.value in changed.roles:
+        return
+    if not _managers(session, changed, lock=True):
+        raise Conflict(
+            say(
+                "This is the last person who manages your company’s seats. "
+                "Make somebody else a manager first, hand the seat over, or ask the association."
+            )
+        )
+
+
+def _keep_an_administrator(session: Session, changed: Seat, was_administrator: bool) -> None:
+    """An installation without an administrator could only be rescued from the command line."""
+    if changed.member_id is not None or not was_administrator:
+        return
+    query = sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)).with_for_update()
+    seats = [seat for seat in session.scalars(query) if Role.administrator.value in seat.roles]
+    people = identity.people(session, {seat.person_id for seat in seats})
+    if all(person.disabled for person in people.values()):
+        raise Conflict(say("The association needs an administrator: make somebody else one first."))
+
+
+def choose_seat(session: Session, act: Act, *, session_id: str, seat_id: str) -> identity.Entered:
+    """From now on this session acts from that seat, which must be the person's own and live.
+
+    Returns the session with its new token: a copy of the cookie does not come along to the other seat.
+    """
+    mine = next((one for one in seats_of(session, act.person_id or "") if one.id == seat_id), None)
+    if mine is None:
+        raise NotFound
+    if not identity.may_act_for(session, session_id=session_id, member_id=mine.member_id):
+        raise Forbidden(
+            say(
+                "You signed in with a company’s account, which lets you act for that company only. To act "
+                "for somebody else, sign out, then sign in with your password."
+            )
+        )
+    return identity.set_seat(session, act, session_id=session_id, seat_id=mine.id)

@@ -1,0 +1,25 @@
+"""Pages for the member registry, invitations and seats. Importing a module adds its routes to the blueprint."""
+
+from portal.members.views import (
+    accept_invitation,
+    accounts,
+    affiliates,
+    authority,
+    invitations,
+    registry,
+    seat_management,
+    sso,
+)
+from portal.members.views.seat_management import bp
+
+__all__ = [
+    "accept_invitation",
+    "accounts",
+    "affiliates",
+    "authority",
+    "bp",
+    "invitations",
+    "registry",
+    "seat_management",
+    "sso",
+]

@@ -1,0 +1,58 @@
+"""The page of a person's account, for administrators of the association."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from flask import render_template, request
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.errors import Conflict, Forbidden, Invalid, Problem, ProofNeeded, TooMany
+from portal.core.i18n.messages import Sentence, say
+from portal.identity.views.login import keep_problems
+from portal.members import service as members
+from portal.members.views.seat_management import bp
+from portal.web.access import ProofForm, current_act, route
+from portal.web.responses import done
+
+
+class AccountForm(ProofForm):
+    """A question about somebody's account."""
+
+    permission = Permission.person_manage
+
+
+_DEEDS: dict[str, tuple[Callable[..., Any], Sentence]] = {
+    "sign_out": (members.end_sessions, say("The person is signed out everywhere.")),
+    "disable": (members.disable_person, say("The account is disabled.")),
+    "forget": (
+        members.forget_factors,
+        say("The second factors are taken away. The person sets up new ones at the next sign-in."),
+    ),
+    "enable": (members.enable_person, say("The account is enabled again.")),
+}
+
+
+@route(bp, "/people/<person_id>", Permission.person_manage, methods=["GET", "POST"])
+def person(person_id: str) -> ResponseReturnValue:
+    """A person's account: sign the person out everywhere, disable it, enable it."""
+    view = db.read(members.get_account, current_act(), person_id=person_id)
+    form = AccountForm().binds(person_id)
+    problems: tuple[Problem, ...] = ()
+    deed, told = _DEEDS.get(request.form.get("do", ""), (None, None))
+    if deed is not None and told is not None and form.validate_on_submit():
+        try:
+            db.run(deed, form.prove(), person_id=person_id)
+        except Invalid as error:
+            problems = keep_problems(form, error)
+        except (Conflict, Forbidden, ProofNeeded, TooMany) as error:
+            problems = (Problem("", error.sentence),)
+        else:
+            return done(told, "members.person", person_id=person_id)
+    page = render_template(
+        "members/person.html", account=view, form=form, problems=problems, words=members.ROLE_WORDS
+    )
+    return page, 422 if request.method == "POST" else 200

@@ -1,0 +1,235 @@
+"""Pages of the registry: members, their import, and the association itself."""
+
+from __future__ import annotations
+
+import base64
+
+from flask import Response, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Act, Permission
+from portal.core.errors import Conflict, Invalid, NotFound, Problem
+from portal.core.i18n.messages import say, say_n
+from portal.identity.views.login import keep_problems
+from portal.members import filters
+from portal.members import service as members
+from portal.members.forms.registry import AssociationForm, ConfirmForm, ImportForm, MemberForm
+from portal.members.names import looked_up_in
+from portal.members.registry.spreadsheet import problems_of
+from portal.members.views.seat_management import bp
+from portal.web.access import Form, current_act, language, route
+from portal.web.components import tables
+from portal.web.components.table_view import Listing, listing
+from portal.web.responses import done
+
+
+def _kept(form: Form, error: Invalid | Conflict) -> tuple[Problem, ...]:
+    return keep_problems(form, error) if isinstance(error, Invalid) else (Problem("", error.sentence),)
+
+
+@route(bp, "/members", Permission.member_read)
+def index() -> ResponseReturnValue:
+    """The registry: looked through, filtered, sorted, chosen from."""
+    act = current_act()
+    table, found = _listed(act)
+    page = tables.paged(table.spec, table.wanted, found)
+    shown = page.rows
+    return render_template(
+        "members/index.html", members=shown, table=table.of(page),
+        signatories=db.read(members.with_signatory, act, member_ids=[one.id for one in shown]),
+        can=_can(), may_ask=act.may(Permission.campaign_invite),
+    )  # fmt: skip
+
+
+def _listed(act: Act) -> tuple[Listing, tuple[members.MemberView, ...]]:
+    """The registry as the address asks for it, over all pages."""
+    spec = filters.spec(db.read(members.categories, act), db.read(members.countries, act))
+    table = listing(spec)
+    wanted = table.wanted
+    found = db.read(
+        members.list_members,
+        act,
+        search=wanted.text,
+        category=wanted.of("category"),
+        order=looked_up_in(language()),
+    )
+    can_sign = db.read(members.with_signatory, act) if wanted.of("signatory") else None
+    return table, filters.arranged(wanted, found, can_sign=can_sign)
+
+
+@route(bp, "/members.csv", Permission.member_read)
+def export() -> ResponseReturnValue:
+    """The chosen members as a table, to be imported again; where none is chosen, all found."""
+    _table, found = _listed(current_act())
+    chosen = set(request.args.getlist("member"))
+    data = members.write_members_csv(one for one in found if not chosen or one.id in chosen)
+    response = Response(data, mimetype="text/csv")
+    response.headers.set("Content-Disposition", "attachment", filename="members.csv")
+    return response
+
+
+@route(bp, "/members/<member_id>", Permission.seat_read)
+def show(member_id: str) -> ResponseReturnValue:
+    """One member: its entry, its people, its invitations."""
+    act = current_act()
+    now = db.read(members.where_now, act, member_id=member_id)
+    if now != member_id and act.is_staff:
+        return redirect(url_for("members.show", member_id=now), 302)
+    return render_template(
+        "members/show.html",
+        member=db.read(members.get_member, act, member_id=member_id),
+        sisters=db.read(members.sisters, act, member_id=member_id),
+        earlier=db.read(members.earlier_entries, act, member_id=member_id) if act.is_staff else (),
+        seats=db.read(members.list_seats, act, member_id=member_id),
+        invitations=db.read(members.list_invitations, act, member_id=member_id),
+        words=members.ROLE_WORDS, act=act, can=_can(),
+    )  # fmt: skip
+
+
+def _can() -> dict[str, bool]:
+    act = current_act()
+    return {
+        "edit": act.may(Permission.member_edit),
+        "merge": act.may(Permission.member_merge),
+        "invite": act.may(Permission.invitation_send),
+        "seats": act.may(Permission.seat_manage),
+        "import": act.may(Permission.member_import),
+        "association": act.may(Permission.association_edit),
+        "providers": act.may(Permission.provider_read),
+    }
+
+
+@route(bp, "/members/new", Permission.member_edit, methods=["GET", "POST"])
+def new() -> ResponseReturnValue:
+    """Enter a member."""
+    form = MemberForm()
+    problems: tuple[Problem, ...] = ()
+    namesakes: tuple[members.MemberView, ...] = ()
+    duplicate = None
+    if form.validate_on_submit():
+        namesakes = _namesakes(form)
+        try:
+            view = None if namesakes else db.run(members.create_member, current_act(), row=form.row)
+        except (Invalid, Conflict) as error:
+            problems, duplicate = _kept(form, error), getattr(error, "member_id", None)
+        else:
+            if view is not None:
+                return done(say("The member has been entered."), "members.show", member_id=view.id)
+    page = render_template(
+        "members/edit.html", form=form, member=None, problems=problems, namesakes=namesakes,
+        duplicate=duplicate,
+    )  # fmt: skip
+    return page, 422 if request.method == "POST" else 200
+
+
+def _namesakes(form: MemberForm) -> tuple[members.MemberView, ...]:
+    """The members of that name which the page has not shown yet; from now on it has. Mistakes come first."""
+    if problems_of(form.row):
+        return ()
+    found = db.read(members.same_name, current_act(), names=list(form.row.names.values()))
+    shown = set((form.besides.data or "").split())
+    form.besides.data = " ".join(one.id for one in found)
+    return () if {one.id for one in found} <= shown else found
+
+
+@route(bp, "/members/<member_id>/edit", Permission.member_edit, methods=["GET", "POST"])
+def edit(member_id: str) -> ResponseReturnValue:
+    """Change a member's entry."""
+    view = db.read(members.get_member, current_act(), member_id=member_id)
+    form = MemberForm.showing(view)
+    problems: tuple[Problem, ...] = ()
+    duplicate = None
+    if form.validate_on_submit():
+        try:
+            db.run(
+                members.edit_member,
+                current_act(),
+                member_id=member_id,
+                row=form.row,
+                shown=form.shown.data or "",
+            )
+        except (Invalid, Conflict) as error:
+            problems, duplicate = _kept(form, error), getattr(error, "member_id", None)
+        else:
+            return done(say("The member has been changed."), "members.show", member_id=member_id)
+    page = render_template(
+        "members/edit.html", form=form, member=view, problems=problems, duplicate=duplicate
+    )
+    return page, 422 if request.method == "POST" else 200
+
+
+# --- import ---------------------------------------------------------------------------------------
+
+
+@route(bp, "/members/import", Permission.member_import, methods=["GET", "POST"])
+def import_() -> ResponseReturnValue:
+    """Look at what a members table would change, before anything is entered."""
+    form = ImportForm()
+    if not form.validate_on_submit():
+        return render_template("members/import.html", form=form, plan=None), 422 if form.errors else 200
+    data = form.file.data.read()
+    plan = db.read(members.plan_import, current_act(), data=data)
+    new = [one for one in plan.lines if one.member is None]
+    return render_template(
+        "members/import.html", form=form, plan=plan, new=new, fields=MemberForm(formdata=None),
+        taken=db.read(members.taken_names, current_act(), rows=[one.row for one in new]),
+        confirm=ConfirmForm(formdata=None, table=base64.b64encode(data).decode(), shown=plan.digest),
+    ), 422 if plan.problems else 200  # fmt: skip
+
+
+@route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
+def confirm() -> ResponseReturnValue:
+    """Enter the members of the table that was shown, all or none."""
+    form = ConfirmForm()
+    if not form.validate_on_submit():
+        return redirect(url_for("members.import"), 303)
+    try:
+        data = base64.b64decode(form.table.data, validate=True)
+    except ValueError as error:  # no base64, or not even ASCII
+        raise NotFound from error
+    entered = db.run(members.import_members, current_act(), data=data, shown=form.shown.data)
+    sentence = say_n(
+        "%(n)s member has been entered or changed.",
+        "%(n)s members have been entered or changed.",
+        len(entered),
+    )
+    return done(sentence, "members.index")
+
+
+# --- the association ------------------------------------------------------------------------------
+
+
+@route(bp, "/association", Permission.member_read)
+def association() -> ResponseReturnValue:
+    """The association: its entry, its people, its invitations."""
+    act = current_act()
+    return render_template(
+        "members/association.html",
+        association=db.read(members.find_association, act),
+        seats=db.read(members.list_seats, act, member_id=None),
+        invitations=db.read(members.list_invitations, act, member_id=None),
+        words=members.ROLE_WORDS, act=act, can=_can_here(),
+    )  # fmt: skip
+
+
+def _can_here() -> dict[str, bool]:
+    """As `_can`; the association's own seats and invitations are its administrators'."""
+    can = _can()
+    return can | {name: can[name] and can["association"] for name in ("invite", "seats")}
+
+
+@route(bp, "/association/edit", Permission.association_edit, methods=["GET", "POST"])
+def edit_association() -> ResponseReturnValue:
+    """Change the association's entry."""
+    form = AssociationForm.showing(db.read(members.find_association, current_act()))
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            db.run(members.set_association, current_act(), **form.values)
+        except (Invalid, Conflict) as error:
+            problems = _kept(form, error)
+        else:
+            return done(say("The association has been changed."), "members.association")
+    page = render_template("members/edit_association.html", form=form, problems=problems)
+    return page, 422 if request.method == "POST" else 200

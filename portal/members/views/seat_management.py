@@ -1,0 +1,199 @@
+"""Pages of invitations and seats; `portal.members.views.registry` adds those of the registry to the same blueprint."""
+
+from __future__ import annotations
+
+from flask import Blueprint, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.errors import (
+    Busy,
+    Conflict,
+    Forbidden,
+    Invalid,
+    NotFound,
+    Problem,
+    ProofNeeded,
+    Refused,
+    TooMany,
+)
+from portal.core.i18n.messages import Sentence, say
+from portal.identity.views.login import keep_problems
+from portal.members import service as members
+from portal.members.authority_rules import BINDING
+from portal.members.forms.registry import ChooseForm, EndForm, HandOverForm, InviteForm, SeatForm
+from portal.members.invitations.handover import HAND_OVER
+from portal.members.seats.service import END, ROLES, require_administrator
+from portal.web.access import Form, current_act, keep_token, local_path, route, signed_in
+from portal.web.responses import done
+
+bp = Blueprint("members", __name__)
+
+
+def home_of(member_id: str | None) -> tuple[str, dict[str, str]]:
+    """Endpoint and values of the page with the seats of a member, or of the association."""
+    return ("members.show", {"member_id": member_id}) if member_id else ("members.association", {})
+
+
+def problems_of(form: Form, error: Refused) -> tuple[Problem, ...]:
+    """A refusal as problems of the form: at their fields, or above (for this room's pages).
+
+    `Busy` is raised on: nothing is wrong with the form, and it may even have been carried out.
+    """
+    if isinstance(error, Busy):
+        raise error
+    if isinstance(error, Invalid):
+        return keep_problems(form, error)
+    return (Problem("", error.sentence),)
+
+
+# --- inviting -------------------------------------------------------------------------------------
+
+
+@route(bp, "/members/<member_id>/invite", Permission.invitation_send, methods=["GET", "POST"])
+def invite(member_id: str) -> ResponseReturnValue:
+    """Invite one person for a member."""
+    return _invite(member_id)
+
+
+@route(bp, "/association/invite", Permission.association_edit, methods=["GET", "POST"])
+def invite_staff() -> ResponseReturnValue:
+    """Invite one person for the association itself."""
+    return _invite(None)
+
+
+def _invite(member_id: str | None) -> ResponseReturnValue:
+    act = current_act()
+    member = db.read(members.get_member, act, member_id=member_id) if member_id else None
+    known = db.read(members.sister_people, act, member_id=member_id) if member_id else ()
+    chosen = next((one for one in known if one.person_id == request.args.get("person")), None)
+    form = InviteForm(
+        language=chosen.language if chosen else "ja" if member is None or member.country == "JP" else "en",
+        email=chosen.email if chosen else "", name=chosen.person_name if chosen else "",
+    ).binds("invite", member_id)  # fmt: skip
+    form.roles.offer(staff=member_id is None)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            sent = db.run(
+                members.invite, form.prove(), email=form.email.data, name=form.name.data or "",
+                roles=form.roles.roles, member_id=member_id, language=form.language.data, title=form.title,
+                authority=form.authority.data or "",
+            )  # fmt: skip
+        except (Invalid, Conflict, Forbidden, ProofNeeded, TooMany) as error:
+            problems = problems_of(form, error)
+        else:
+            endpoint, values = home_of(member_id)
+            return done(say("%(email)s has been invited.", email=sent.email), endpoint, **values)
+    page = render_template("members/invite.html", form=form, member=member, problems=problems, known=known)
+    return page, 422 if request.method == "POST" else 200
+
+
+@route(bp, "/invitations/<invitation_id>/resend", Permission.invitation_follow, methods=["POST"])
+def resend(invitation_id: str) -> ResponseReturnValue:
+    """Send an invitation again, with a new link."""
+    sent = db.run(members.resend_invitation, current_act(), invitation_id=invitation_id)
+    endpoint, values = home_of(sent.member_id)
+    sentence = say("A new link is on its way to %(email)s; the old one is worth nothing.", email=sent.email)
+    return done(sentence, endpoint, **values)
+
+
+@route(bp, "/invitations/<invitation_id>/revoke", Permission.invitation_revoke, methods=["POST"])
+def revoke(invitation_id: str) -> ResponseReturnValue:
+    """Withdraw an invitation."""
+    member_id = db.run(members.revoke_invitation, current_act(), invitation_id=invitation_id)
+    endpoint, values = home_of(member_id)
+    return done(say("The invitation has been withdrawn."), endpoint, **values)
+
+
+# --- seats ----------------------------------------------------------------------------------------
+
+
+@route(bp, "/seats", Permission.own_account_use, methods=["GET", "POST"])
+def seats() -> ResponseReturnValue:
+    """For whom one acts from now on in this browser."""
+    act = current_act()
+    form = ChooseForm(next=request.args.get("next", ""))
+    if form.validate_on_submit():
+        act_from(form.seat.data)
+        return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
+    mine = db.read(lambda session, act: members.seats_of(session, act.person_id or ""), act)
+    return render_template("members/seats.html", form=form, seats=mine, words=members.ROLE_WORDS, act=act)
+
+
+def act_from(seat_id: str) -> None:
+    """Let this browser act from another seat from now on; its session gets another token."""
+    entered = db.run(members.choose_seat, current_act(), session_id=signed_in().session_id, seat_id=seat_id)
+    keep_token(entered.token)
+
+
+@route(bp, "/seats/<seat_id>", Permission.seat_manage, methods=["GET", "POST"])
+def seat(seat_id: str) -> ResponseReturnValue:
+    """One seat: its roles, its end, what its authority rests on. Binds, so it asks for a fresh proof."""
+    act = current_act()
+    view = db.read(members.get_seat, act, seat_id=seat_id)
+    what = request.form.get("do", "save")
+    given = {"formdata": None} if what == "end" else {}  # that question is a form of its own
+    form = SeatForm(
+        roles=[role.value for role in view.granted], title_ja=view.title.get("ja", ""),
+        title_en=view.title.get("en", ""), **given,
+    ).binds(ROLES, seat_id)  # fmt: skip
+    form.roles.offer(staff=view.member_id is None, without=BINDING - view.granted)
+    ending = EndForm(**({} if what == "end" else {"formdata": None})).binds(END, seat_id)
+    sent = ending if what == "end" else form
+    problems: tuple[Problem, ...] = ()
+    if sent.validate_on_submit():
+        try:
+            sentence = _manage(sent, seat_id)
+        except (Invalid, Conflict, Forbidden, ProofNeeded, TooMany) as error:
+            problems = problems_of(sent, error)
+        else:
+            endpoint, values = home_of(view.member_id)
+            return done(sentence, endpoint, **values)
+    page = render_template(
+        "members/seat.html", form=form, ending=ending, sent=sent, seat=view, problems=problems,
+        words=members.ROLE_WORDS,
+        claims=db.read(members.claims_of_seat, act, seat_id=seat_id), kinds=members.KIND_WORDS, act=act,
+        last=db.read(lambda session, _act: members.last_manager(session, seat_id), act),
+        successor=db.read(members.pending_successor, act, seat_id=seat_id),
+    )  # fmt: skip
+    return page, 422 if request.method == "POST" else 200
+
+
+@route(bp, "/seats/<seat_id>/hand-over", Permission.seat_manage, methods=["GET", "POST"])
+def hand_over(seat_id: str) -> ResponseReturnValue:
+    """Hand a seat over to a colleague, who is invited."""
+    act = current_act()
+    view = db.read(members.get_seat, act, seat_id=seat_id)
+    require_administrator(act, view.member_id)
+    form = HandOverForm().binds(HAND_OVER, seat_id)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            sent = db.run(
+                members.hand_over, form.prove(), seat_id=seat_id, email=form.email.data, name=form.name.data
+            )
+        except NotFound:
+            raise
+        except Refused as error:
+            problems = problems_of(form, error)
+        else:
+            endpoint, values = home_of(view.member_id)
+            sentence = say(
+                "%(email)s is invited. The seat ends when the invitation is accepted.", email=sent.email
+            )
+            return done(sentence, endpoint, **values)
+    page = render_template(
+        "members/hand_over.html", form=form, seat=view, problems=problems, words=members.ROLE_WORDS
+    )
+    return page, 422 if request.method == "POST" else 200
+
+
+def _manage(form: SeatForm | EndForm, seat_id: str) -> Sentence:
+    act = form.prove()
+    if isinstance(form, EndForm):
+        db.run(members.end_seat, act, seat_id=seat_id)
+        return say("The seat has ended.")
+    db.run(members.grant_roles, act, seat_id=seat_id, roles=form.roles.roles, title=form.title)
+    return say("The seat has been changed.")

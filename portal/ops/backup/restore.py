@@ -1,0 +1,226 @@
+"""A backup put back into an empty installation, and checked before anybody works with it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import integrity, log
+from portal.audit.signed_note import NoteError, open_checkpoint
+from portal.core.actor import Act
+from portal.core.errors import Refused
+from portal.core.i18n.messages import Sentence, say
+from portal.letters.installation import House, open_house
+from portal.letters.seal.signer import BadSealKey
+from portal.letters.verification import register_check
+from portal.ops.backup import dump, key_encryption, ownership
+from portal.ops.backup.archive import BadBackup, Reader, opened
+from portal.ops.backup.file_refs import in_columns, registered
+
+
+@dataclass(frozen=True)
+class Restored:
+    """What there is again, as it was at ``made_at``. ``missing``: files that the backup did not have.
+
+    ``may_sweep``: whether the files are this installation's own (`portal.ops.backup.ownership`).
+    """
+
+    made_at: datetime
+    entries: int
+    letters: int
+    files: int
+    missing: tuple[str, ...]
+    may_sweep: bool
+
+
+class Unsound(Refused):
+    """What was put back does not hold together; it was taken away again."""
+
+    def __init__(self, problems: list[Sentence]) -> None:
+        self.problems = problems
+        super().__init__(say("The backup does not hold together, and nothing of it was kept:"))
+
+
+def restore(
+    path: Path, act: Act, *, house: House, passphrase: str | None = None, newest: str | None = None
+) -> Restored:
+    """Put the backup at *path* into this installation, whose database must be empty.
+
+    *passphrase* opens the backup's keys, where this installation does not have them. *newest* is a
+    checkpoint of the log that somebody kept: an older database is refused. Raises `Refused`, `OSError`.
+    """
+    database = db.current()
+    if full := dump.filled(database):
+        raise Refused(
+            say(
+                "This installation is in use (%(tables)s …). A backup is only put back into an empty one: "
+                "give another folder (RENSHO_DATA) or database (DATABASE_URL).",
+                tables=", ".join(full[:3]),
+            )
+        )
+    with opened(path) as backup:
+        house = _with_keys(house, backup, passphrase)
+        _refuse_an_older_log(house, backup.manifest, newest)
+        others = ownership.has_files(house)
+        files = {store: list(_files(house, backup, store)) for store in ("files", "passing")}
+        _fill(database, backup)
+        problems = db.read(
+            _problems, act, house=house, manifest=backup.manifest, files=frozenset(files["files"])
+        )
+        if problems:
+            db.migrate(database, "base", down=True)
+            raise Unsound(problems)
+        needed = db.read(lambda session, _act: registered(session), act)
+        made_at = backup.manifest["made_at"]
+        return Restored(
+            made_at=datetime.fromisoformat(made_at),
+            entries=backup.manifest["log"]["entries"],
+            letters=db.read(lambda session, _act: register_check.count(session), act),
+            files=sum(map(len, files.values())),
+            missing=tuple(sorted(needed.union(backup.manifest["missing"]).difference(files["files"]))),
+            may_sweep=ownership.begin(act, house=house, made_at=made_at, others=others),
+        )
+
+
+# --- keys -----------------------------------------------------------------------------------------
+
+
+def _with_keys(house: House, backup: Reader, passphrase: str | None) -> House:
+    """The house with the keys that the backup's log was signed with: those here, or those of the backup."""
+    if backup.manifest["log"]["key"] in {one.vkey for one in house.log_key.verifiers}:
+        _refuse_another_secret(house.settings.secrets, backup)
+        return house
+    return _reopened(house, backup, passphrase)
+
+
+def _refuse_another_secret(here: Iterable[str], backup: Reader) -> None:
+    secret = backup.manifest["secret"]
+    salt = bytes.fromhex(secret["salt"])
+    if secret["fingerprint"] not in {key_encryption.fingerprint(one, salt) for one in here}:
+        raise Refused(
+            say(
+                "The backup was made with another secret than this installation has: second factors cannot "
+                "be checked with it. Set RENSHO_SECRET_KEY as it was, or put back the file keys/secret."
+            )
+        )
+
+
+def _reopened(house: House, backup: Reader, passphrase: str | None) -> House:
+    folder = house.settings.keys_dir
+    if house.log_key.memory.exists():
+        raise Refused(
+            say("The keys in %(folder)s have signed another log. Give another RENSHO_DATA.", folder=folder)
+        )
+    if "keys" not in backup.manifest["parts"]:
+        raise Refused(
+            say(
+                "The backup holds no keys, and the log can only go on with its own. Put the folder keys of "
+                "the old installation in the place of %(folder)s first.",
+                folder=folder,
+            )
+        )
+    if passphrase is None:
+        raise Refused(say("The backup holds the keys too; give their passphrase with --keys."))
+    keys = key_encryption.unseal(backup.data("keys"), passphrase)
+    own = _text(folder / "secret") == house.settings.secret_key  # made here, not set from outside
+    secret = keys["secret"].decode() if own else house.settings.secret_key
+    _refuse_another_secret((secret,), backup)
+    for made_here in ("seal.p12", "seal.pem"):  # with the secret of this folder, which goes too
+        (folder / made_here).unlink(missing_ok=True)
+    # Cut off in between, this can be begun anew: the log's key comes last, and what it signed after it.
+    for name in sorted(keys, key=lambda one: (one == "checkpoint.last", one == "log.seed")):
+        _write(folder / Path(name).name, keys[name])
+    try:
+        found = open_house(replace(house.settings, secret_key=secret))
+    except (NoteError, BadSealKey) as error:
+        raise Refused(error.sentence) from error
+    if found.log_key.vkey != backup.manifest["log"]["key"]:
+        raise BadBackup(say("The backup is damaged: %(part)s is not what was written.", part="keys"))
+    return found
+
+
+def _text(path: Path) -> str | None:
+    return path.read_text(encoding="utf-8") if path.exists() else None
+
+
+def _write(path: Path, data: bytes) -> None:
+    path.unlink(missing_ok=True)
+    with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+        file.write(data)
+        file.flush()
+        os.fsync(file.fileno())
+
+
+def _refuse_an_older_log(house: House, manifest: Mapping[str, Any], newest: str | None) -> None:
+    """Refuse before anything is written what could never be signed on: `portal.audit.log.Inconsistent`."""
+    key = house.log_key
+    try:
+        last = key.last()
+        if newest is not None:
+            given = open_checkpoint(newest, *key.verifiers)
+            if last is None or given.size > last.size:
+                key.remember(newest)  # from now on, whatever is put back
+                last = given
+    except NoteError as error:
+        raise Refused(error.sentence) from error
+    entries = manifest["log"]["entries"]
+    if last is not None and last.size > entries:
+        raise log.Inconsistent(
+            say(
+                "The backup has %(now)s entries of the log, but a checkpoint over %(signed)s was signed. "
+                "It is older than what was signed; take a newer backup. If there is none, read “When the "
+                "database is lost” in docs/operating.md.",
+                now=entries,
+                signed=last.size,
+            )
+        )
+
+
+# --- files and tables -----------------------------------------------------------------------------
+
+
+def _files(house: House, backup: Reader, folder: str) -> Iterator[str]:
+    store = house.files if folder == "files" else house.passing
+    for name in backup.names(f"{folder}/"):
+        data = backup.data(f"{folder}/{name}")
+        digest = store.put(data)
+        if digest != f"sha256:{name}":
+            raise BadBackup(say("The backup is damaged: %(part)s is not what was written.", part=name))
+        if not store.sound(digest):  # one of the same size was there already, and is taken to be it
+            store.remove(digest)
+            store.put(data)
+        yield digest
+
+
+def _fill(database: db.Database, backup: Reader) -> None:
+    """The tables as they were when the backup was made, filled, and brought to what they are now."""
+    revision = backup.manifest["revision"]
+    if not db.is_known(revision):
+        raise Refused(say("The backup is of a newer portal (%(format)s); use that.", format=revision))
+    if db.revision_of(database) not in {None, revision}:
+        db.migrate(database, "base", down=True)
+    db.migrate(database, revision)
+    with dump.filling(database) as connection:
+        for name in backup.names("tables/"):
+            dump.fill(connection, name.removesuffix(".jsonl"), backup.lines(f"tables/{name}"))
+    db.migrate(database)
+
+
+def _problems(
+    session: Session, act: Act, *, house: House, manifest: Mapping[str, Any], files: frozenset[str]
+) -> list[Sentence]:
+    """What is wrong with the log, the register of letters, or the files that rows name."""
+    problems = list(integrity.check(session, house.log_key).problems)
+    if log.root(session).hex() != manifest["log"]["root"]:
+        problems.append(say("The log has another root than when the backup was made."))
+    problems += register_check.problems(session, act)
+    for digest in sorted(in_columns(session) - files - frozenset(manifest["missing"])):
+        problems.append(say("The backup lacks the file %(digest)s.", digest=digest))
+    return problems

@@ -1,0 +1,135 @@
+"""What the portal keeps of people, why, and for how long: one table. Pure.
+
+The page *What is kept about people*, the worker that deletes what is due, and the settings read it. Of all
+that is deleted after a time the association's staff chooses the period, between two limits that follow from
+what the thing is for. (GDPR Art. 5(1)(e), 13(2)(a); 個人情報の保護に関する法律 第22条.)
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any, Final
+
+from portal.core.i18n.messages import Sentence, say, say_n
+
+
+@dataclass(frozen=True)
+class Kind:
+    """One kind of data about people.
+
+    ``days`` after its time the worker deletes it; None: it stays, and ``until`` says for how long.
+    ``choice``: the fewest and the most days that staff may choose in place of ``days``.
+    """
+
+    key: str
+    what: Sentence
+    why: Sentence
+    days: int | None = None
+    until: Sentence | None = None
+    choice: tuple[int, int] | None = None
+
+    @property
+    def setting(self) -> str:
+        """Under which name the association's choice is kept."""
+        return f"kept_{self.key}"
+
+
+KINDS: Final = (
+    Kind(
+        "evidence",
+        say(
+            "Who answered for a company or countersigned: name, title, authority and its documents, time, "
+            "network address and browser"
+        ),
+        say("Proof that a letter rests on real approvals, for legal claims about it"),
+        until=say("As long as the letter can be relied on; erasing an account does not reach it"),
+    ),
+    Kind(
+        "log",
+        say("The log of what was done"),
+        say("Proof that nothing was changed afterwards. It names nobody: people are in it as salted hashes"),
+        until=say("For good"),
+    ),
+    Kind(
+        "accounts",
+        say("Accounts: name, e-mail address, language, seats, a hash of the password, second factors"),
+        say("So that only the right people act for a company"),
+        until=say("Until the account is erased"),
+    ),
+    Kind(
+        "contributions",
+        say("The name beside comments, proposals and drafts"),
+        say("So that all who work on a text know who asked for what"),
+        until=say("Until the account is erased; the text itself stays with the campaign"),
+    ),
+    Kind(
+        "sessions",
+        say("Browsers that were signed in, with their network address"),
+        say("So that you can see and end them"),
+        days=30,
+        choice=(1, 365),
+    ),
+    Kind(
+        "account_events",
+        say("Sign-ins, failed ones too, and changes of an account, with the network address"),
+        say("So that you notice when somebody else uses your account"),
+        days=90,
+        choice=(30, 730),
+    ),
+    Kind(
+        "files",
+        say("Files that were made for you to download"),
+        say("So that you can fetch them again"),
+        days=7,
+        choice=(1, 30),
+    ),
+    Kind(
+        "mails",
+        say("Mail that the portal sent: address and text; of a campaign, counted from its last mail"),
+        say("So that staff can see whether a company was told in time"),
+        days=365,
+        choice=(90, 3650),
+    ),
+    Kind(
+        "invitations",
+        say("Invitations that were answered or expired: name and address"),
+        say("So that staff can see who was asked, and do not ask twice"),
+        days=180,
+        choice=(30, 1095),
+    ),
+)
+"""In the order of the page."""
+
+CHOSEN: Final = tuple(kind for kind in KINDS if kind.choice is not None)
+"""Those whose period staff chooses."""
+
+
+def kind_of(key: str) -> Kind:
+    """The kind called *key*."""
+    return next(kind for kind in KINDS if kind.key == key)
+
+
+def kept_days(key: str, settings: Mapping[str, Any]) -> int:
+    """For how many days things of a kind are kept, as the association's *settings* have it."""
+    kind = kind_of(key)
+    if kind.days is None or kind.choice is None:
+        raise ValueError(f"{key} is not deleted after a time")
+    chosen = settings.get(kind.setting)
+    if not isinstance(chosen, int):
+        return kind.days
+    fewest, most = kind.choice
+    return min(max(chosen, fewest), most)
+
+
+def kept_for(key: str, settings: Mapping[str, Any]) -> timedelta:
+    """The same as a time."""
+    return timedelta(days=kept_days(key, settings))
+
+
+def period(kind: Kind, settings: Mapping[str, Any]) -> Sentence:
+    """How long, in words."""
+    if kind.until is not None:
+        return kind.until
+    return say_n("%(n)s day", "%(n)s days", kept_days(kind.key, settings))

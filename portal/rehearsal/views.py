@@ -1,0 +1,68 @@
+"""Sign in to the demo with one click.
+
+The server passes the demo user's password and a one-time code to the ordinary checks, so sessions, the
+log and receipts record only factors that were verified.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from flask import Blueprint, request, session
+from flask.typing import ResponseReturnValue
+from flask_login import current_user
+from wtforms import HiddenField
+
+from portal import db
+from portal.core.errors import NotFound
+from portal.identity import service as identity
+from portal.identity.views.login import go_on
+from portal.rehearsal import demo, scenario
+from portal.web.access import Form, current_act, public, signed_in
+from portal.web.local_access import is_demo_available
+
+bp = Blueprint("demo", __name__)
+
+_SIGNED_IN_BY_BUTTON: Final = "demo_sign_in"
+"""Key in the session cookie. Users who try the ordinary sign-in get the ordinary identity check too."""
+
+
+class DemoSignInForm(Form):
+    """Where to continue after signing in, and the input saved from an expired session."""
+
+    next = HiddenField()
+    kept = HiddenField()
+
+
+@bp.app_template_global()
+def list_demo_users() -> tuple[demo.DemoUser, ...]:
+    """Return the users that this request may sign in as without credentials."""
+    return db.read(demo.list_sign_in_users, current_act()) if is_demo_available() else ()
+
+
+@bp.app_template_global()
+def get_demo_password() -> str | None:
+    """Return the password to prefill in an identity check, or None if the user has to type it."""
+    if not session.get(_SIGNED_IN_BY_BUTTON) or not current_user.is_authenticated:
+        return None
+    is_demo_user = any(user.id == signed_in().person_id for user in list_demo_users())
+    return scenario.PASSWORD if is_demo_user else None
+
+
+@public(bp, "/sign-in/demo", methods=["POST"])
+def sign_in() -> ResponseReturnValue:
+    """Sign in as the chosen demo user."""
+    user = next((user for user in list_demo_users() if user.email == request.form.get("user")), None)
+    if user is None:
+        raise NotFound
+    act = current_act()
+    entered = identity.sign_in(act, email=user.email, password=scenario.PASSWORD)
+    if isinstance(entered, identity.SecondStep):
+        code = db.run(identity.issue_demo_code, act, person_id=user.id)
+        entered = identity.take_second_step(act, token=entered.token, answer=identity.Answer(code=code))
+    # Stay in the language of the sign-in page: the demo accounts are created with Japanese.
+    db.run(identity.choose_language, replace(act, person_id=user.id), language=act.language)
+    response = go_on(replace(entered, language=act.language), DemoSignInForm())
+    session[_SIGNED_IN_BY_BUTTON] = True  # after go_on(), which clears the cookie
+    return response

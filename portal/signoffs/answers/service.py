@@ -1,0 +1,405 @@
+"""Use cases of a member in a round: sign off, withdraw, lift a reservation; and staff's answer to one."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Act, Permission, Role, about_of, new_id, require
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
+from portal.drafting import service as drafting
+from portal.drafting.text.document import check_text
+from portal.signoffs import emails, tally
+from portal.signoffs.answers import preparation
+from portal.signoffs.consents import Consents, parse_consents
+from portal.signoffs.dto import ReceiptView, ReservationView, RoundView, SignoffView
+from portal.signoffs.models import (
+    RESERVATION_MOVES,
+    Decision,
+    Reservation,
+    ReservationState,
+    RollEntry,
+    Round,
+    RoundState,
+    Signoff,
+)
+from portal.signoffs.preconditions import (
+    MAX_REASON,
+    WITHDRAWING_MOVED,
+    Submission,
+    contents_of,
+    decision_of,
+    require_current,
+    require_open,
+    roll_line_of,
+    shown_now,
+    submission_now,
+    withdrawing_now,
+)
+from portal.signoffs.receipts import document as receipt_document
+from portal.signoffs.receipts.document import Shown
+from portal.signoffs.rounds.closing import close_if_over, refuse_countersigning
+from portal.signoffs.rounds.frame import kept
+from portal.signoffs.seat_check import require_live_seat
+
+ANSWER_MOVED: Final = say("The association’s answer changed after you opened this page. Read it again.")
+
+
+def sign(
+    session: Session,
+    act: Act,
+    *,
+    round_id: str,
+    decision: Decision | str,
+    shown: Shown,
+    key: str,
+    consents: Mapping[str, Any] | None = None,
+    reason: str = "",
+    reservation: Mapping[str, str] | None = None,
+) -> ReceiptView:
+    """Place the member's sign-off, in place of whatever stood before; the receipt.
+
+    *shown* are the digests of revision, frame, works submission and consent words that were on the screen;
+    *key* is the form's own (the same form sent twice gives the same receipt). *consents* are for an
+    approval, *reservation* (``section_id``, ``text``) for one with a reservation, *reason* for a decline.
+
+    Raises `NotFound` for a member that is not on the roll, `Stale` where what was shown has moved or the
+    form has placed another answer before, `Conflict` where the round takes no acts any more, `Invalid` for
+    what is missing in the form.
+    """
+    about = receipt_document.about(round_id, shown)
+    require(act, Permission.signoff_place, member_id=act.member_id, about=about)
+    # An answer depends on no other member's: members sign side by side, and whoever counts waits for all.
+    row = db.share(session, Round, round_id)
+    line = roll_line_of(session, act, row)
+    decision = decision_of(decision)
+    repeated = placed_by(session, line, key)
+    if repeated is not None:
+        _require_same(repeated.signoff, decision, consents, reason, reservation)
+        return repeated
+    authority = require_live_seat(session, act, Permission.signoff_place)
+    view = tally.round_view(session, row)
+    require_open(view, act)
+    submission = submission_now(session, view.campaign_id, line.member_id)
+    require_current(view, submission, shown)
+    given, objection = contents_of(session, view, decision, consents, reason, reservation)
+    reason = reason if decision is Decision.decline else ""  # typed before the person thought again
+    prepared = preparation.on_what(
+        session, act, round_id=round_id, member_id=line.member_id, shown=shown,
+        says=preparation.content(decision, given, reason, objection),
+    )  # fmt: skip
+    return place(
+        session, act, view=view, line=line, decision=decision, given=given, reason=reason, prepared=prepared,
+        objection=objection, submission=submission, key=key, authority=authority,
+    )  # fmt: skip
+
+
+def _require_same(
+    placed: SignoffView,
+    decision: Decision,
+    consents: Mapping[str, Any] | None,
+    reason: str,
+    reservation: Mapping[str, str] | None,
+) -> None:
+    """Stop where the form was sent before and said something else: that is what stands, not this."""
+    objection = None
+    if decision is Decision.approve_with_reservation:
+        objection = {name: " ".join(text.split()) for name, text in (reservation or {}).items()}
+    given = (
+        parse_consents(consents or {})
+        if placed.consents is not None and placed.decision is decision
+        else None
+    )
+    now = preparation.content(decision, given, reason, objection)
+    then = preparation.content(
+        placed.decision, placed.consents, placed.act["reason"], placed.act["reservation"]
+    )
+    if now != then:
+        raise Stale(
+            say("This form was sent before with another answer, which was placed. Is it wrong? Answer anew.")
+        )
+
+
+def withdraw(
+    session: Session, act: Act, *, round_id: str, key: str, reason: str = "", shown: str | None = None
+) -> ReceiptView:
+    """Take back what stands.
+
+    A carried letter may lose its quorum by it: then it goes back to drafting, and the officers'
+    signatures on it are void. Once the letter has its number it stays as it is: the register says from then
+    on that the company withdrew, and staff is asked for a supplement. *shown* is which of these a page has
+    told (`answering.Withdrawing`); None: no page did. Raises `Stale` where it is another one by now,
+    `Conflict` where nothing stands.
+    """
+    about = about_of(round_id) if shown is None else about_of(round_id, shown)
+    require(act, Permission.signoff_withdraw, member_id=act.member_id, about=about)
+    row = db.lock(session, Round, round_id)
+    line = roll_line_of(session, act, row)
+    repeated = placed_by(session, line, key)
+    if repeated is not None:
+        return repeated
+    authority = require_live_seat(session, act, Permission.signoff_withdraw)
+    if reason.strip() and (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
+        raise Invalid([Problem("reason", wrong)])
+    close_if_over(session, act, row)
+    view = tally.round_view(session, row)
+    if view.state not in {RoundState.open, RoundState.carried}:
+        raise Conflict(say("This vote is over without a result; there is nothing to withdraw from."))
+    stand = tally.answers(session, round_id).get(line.member_id)
+    if stand is None:
+        raise Conflict(say("Your company has no answer in this vote that could be withdrawn."))
+    if shown is not None and shown != withdrawing_now(view, act.at):
+        raise Stale(WITHDRAWING_MOVED)
+    issued = row.frozen_at is not None
+    if issued:
+        _require_signed(session, act, row, stand)
+    submission = Submission(stand.submission_id, stand.submission_digest, stand.works)
+    new = place(
+        session, act, view=view, line=line, decision=Decision.withdraw, given=None, reason=reason,
+        objection=None, submission=submission, key=key, authority=authority, after_number=issued,
+    )  # fmt: skip
+    if issued:
+        emails.to_staff(
+            session, act, template="signoffs/withdrawn", round_=view, roles=(Role.case_manager,),
+            about=new.signoff.id, context={"who": dict(line.names), "reason": reason.strip()},
+        )  # fmt: skip
+        return new
+    part = view.countersigning
+    if part is None or part.state == "refused":
+        return new
+    if not tally.verdict(session, round_id, act.at).reached:
+        refuse_countersigning(session, act, row, reason=None, quorum_lost=True)
+    return new
+
+
+def _require_signed(session: Session, act: Act, row: Round, stand: SignoffView) -> None:
+    """Stop where the company is not behind the letter that has its number, or not any more."""
+    if any(one.member_id == stand.member_id for one in tally.withdrawn_since(session, row.id)):
+        raise Conflict(say("Your company has withdrawn from this letter already."))
+    if stand not in tally.signed(row.rule, tally.standing(session, row.id, act.at)):
+        raise Conflict(say("Your company is not behind this letter; there is nothing to withdraw."))
+
+
+# --- reservations ---------------------------------------------------------------------------------
+
+
+def answer_reservation(
+    session: Session, act: Act, *, reservation_id: str, answer: str, round_id: str | None = None
+) -> ReservationView:
+    """Staff's answer to an objection; a later one replaces it until the member lifts the reservation.
+
+    With *round_id*, `NotFound` for a reservation of another round.
+    """
+    require(act, Permission.reservation_answer)
+    reservation, signoff = _locked_reservation(session, reservation_id, round_id)
+    row = session.get_one(Round, signoff.round_id)
+    close_if_over(session, act, row)
+    view = tally.round_view(session, row)
+    if not view.settles:
+        raise Conflict(say("This vote is over; the reservation stands as it is."))
+    wrong = check_text(" ".join(answer.split()), MAX_REASON)
+    if wrong is not None:
+        raise Invalid([Problem("answer", wrong)])
+    reservation.state = move(
+        RESERVATION_MOVES, reservation.state, ReservationState.answered, say("The reservation")
+    )
+    reservation.answer, reservation.answered_at, reservation.answered_by = (
+        answer.strip(),
+        act.at,
+        act.person_id,
+    )
+    session.flush()
+    log.append(session, act, "signoffs:reservation:answered", reservation.id, {"round": signoff.round_id})
+    emails.to_members(
+        session,
+        act,
+        template="signoffs/answered",
+        round_=view,
+        member_ids=[signoff.member_id],
+        roles=(Role.signatory, Role.manager),
+        about=tally.reservation_view(reservation).digest,
+    )
+    return tally.reservation_view(reservation)
+
+
+def lift_reservation(
+    session: Session, act: Act, *, reservation_id: str, shown: str, round_id: str | None = None
+) -> ReservationView:
+    """The member is content: its approval counts without the reservation from now on.
+
+    *shown* is the digest (`ReservationView.digest`) of the objection and the answer that were on the
+    screen. Raises `Stale` where staff has answered (anew) since, `Conflict` where it no longer stands,
+    with *round_id* `NotFound` for a reservation of another round.
+    """
+    about = about_of(reservation_id, shown)
+    require(act, Permission.reservation_lift, about=about)
+    reservation, signoff = _locked_reservation(session, reservation_id, round_id)
+    require(act, Permission.reservation_lift, member_id=signoff.member_id, about=about)
+    require_live_seat(session, act, Permission.reservation_lift)
+    row = session.get_one(Round, signoff.round_id)
+    close_if_over(session, act, row)
+    if not tally.round_view(session, row).settles:
+        raise Conflict(say("This vote is over; the reservation stands as it is."))
+    stand = tally.answers(session, signoff.round_id).get(signoff.member_id)
+    if stand is None or stand.id != signoff.id:
+        raise Conflict(say("Your company has answered anew since; this reservation no longer stands."))
+    lifted = move(RESERVATION_MOVES, reservation.state, ReservationState.lifted, say("The reservation"))
+    if shown != tally.reservation_view(reservation).digest:
+        raise Stale(ANSWER_MOVED)
+    reservation.state = lifted
+    reservation.lifted_at, reservation.lifted_by = act.at, act.person_id
+    session.flush()
+    log.append(session, act, "signoffs:reservation:lifted", reservation.id, {"round": signoff.round_id})
+    return tally.reservation_view(reservation)
+
+
+def _locked_reservation(
+    session: Session, reservation_id: str, round_id: str | None
+) -> tuple[Reservation, Signoff]:
+    """The reservation and its sign-off, under the lock of their round (the row that decides)."""
+    found = session.get(Reservation, reservation_id)
+    if found is None:
+        raise NotFound
+    signoff = session.get_one(Signoff, found.signoff_id)
+    if round_id is not None and signoff.round_id != round_id:
+        raise NotFound
+    db.lock(session, Round, signoff.round_id)
+    session.refresh(found)
+    return found, signoff
+
+
+# --- inside ---------------------------------------------------------------------------------------
+
+
+def placed_by(session: Session, line: RollEntry, key: str) -> ReceiptView | None:
+    """The receipt of the act that this very form placed before, if it did (for this room)."""
+    if not 8 <= len(key) <= 64:
+        raise Invalid([Problem("key", say("Load the page again and send the form once more."))])
+    row = db.first(_of_form(session, line.round_id, line.member_id, key))
+    return None if row is None else receipt_of(session, row)
+
+
+@db.prepared
+def _of_form(round_id: str, member_id: str, key: str) -> sa.Select[Signoff]:
+    """A range in order, not "=": on a new table PostgreSQL would as soon take the index of the sequence."""
+    own = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
+    return own.where(Signoff.key.between(key, key)).order_by(Signoff.key).limit(1)
+
+
+@db.prepared
+def _last_sequence(round_id: str, member_id: str) -> sa.Executable:
+    own = sa.select(Signoff.sequence).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
+    return own.order_by(Signoff.sequence.desc()).limit(1)
+
+
+def place(
+    session: Session,
+    act: Act,
+    *,
+    view: RoundView,
+    line: RollEntry,
+    decision: Decision,
+    given: Consents | None,
+    reason: str,
+    objection: Mapping[str, str] | None,
+    submission: Submission,
+    key: str,
+    authority: Mapping[str, Any] | None,
+    prepared: Mapping[str, Any] | None = None,
+    recorded: Mapping[str, Any] | None = None,
+    after_number: bool = False,
+) -> ReceiptView:
+    """The act itself (for this room): row, log entry, receipt by mail. The sequence follows from those there.
+
+    *recorded* is for `recording`, which tells the member in other words.
+    """
+    last = db.first(_last_sequence(session, view.id, line.member_id))
+    signoff_id, sequence = new_id(), last.sequence + 1 if last else 1
+    consents = None if given is None else given.as_json()
+    document = receipt_document.signoff_act(
+        act,
+        signoff_id=signoff_id,
+        salt=secrets.token_hex(16),
+        round_={
+            "id": view.id, "number": view.number, "letter": view.letter_id, "subject": dict(view.subject),
+            "revision": view.revision_number, "rule": view.rule_digest, "roll": view.roll_digest,
+        },
+        member={"id": line.member_id, "names": dict(line.names)},
+        sequence=sequence,
+        decision=decision.value,
+        reason=reason.strip(),
+        consents=consents,
+        reservation=objection,
+        shown=shown_now(view, submission.digest),
+        submission=submission.as_json(),
+        read_at=drafting.has_read(session, act, revision_id=view.revision_id),
+        authority=authority,
+        prepared=prepared,
+        recorded=recorded,
+        after_number=after_number,
+    )  # fmt: skip
+    columns = {
+        "id": signoff_id, "round_id": view.id, "member_id": line.member_id, "sequence": sequence, "key": key,
+        "decision": decision, "consents": consents, "submission_id": submission.id,
+        "submission_digest": submission.digest, "works": submission.works, "act": document,
+        "digest": digest_of(document), "person_id": act.person_id, "at": act.at,
+    }  # fmt: skip
+    db.bulk_insert(session, Signoff.__table__, [columns])
+    row = Signoff(**columns)
+    if objection is not None:
+        _reserve(session, act, view, row, objection)
+    # Neither member nor decision, although strangers see only a commitment: staff read this too.
+    log.append(session, act, receipt_document.LOGGED, row.id, {"round": view.id, "act": row.digest})
+    told = {
+        "decision": decision.value, "digest": row.digest, "signoff_id": row.id, "person": act.person_name,
+        "at": receipt_document.instant(act.at), "authority": document["evidence"]["authority"],
+    }  # fmt: skip
+    emails.receipt(session, act, round_=view, signoff_id=row.id, context=told)
+    return receipt_of(session, row, view)
+
+
+def _reserve(session: Session, act: Act, view: RoundView, row: Signoff, objection: Mapping[str, str]) -> None:
+    """The objection of an approval with a reservation; the case managers are told."""
+    session.add(
+        Reservation(
+            id=new_id(),
+            signoff_id=row.id,
+            section_id=objection["section_id"],
+            text=objection["text"],
+            state=ReservationState.open,
+        )
+    )
+    session.flush()
+    emails.to_staff(
+        session, act, template="signoffs/reserved", round_=view, roles=(Role.case_manager,), about=row.id
+    )
+
+
+def receipt_of(session: Session, row: Signoff, view: RoundView | None = None) -> ReceiptView:
+    """The receipt of an act (for this room), in a round of which the caller may have the *view*."""
+    view = view or tally.round_view(session, session.get_one(Round, row.round_id))
+    about = row.act["round"]
+    if "subject" not in about:  # the first acts had only the letter's identifier
+        text = tally.text_of(session, view.letter_id, row.act["shown"]["revision"])
+        about = {"subject": text.subject, "revision": text.number}
+    done = row.act
+
+    def document() -> dict[str, Any]:
+        return receipt_document.receipt(
+            done,
+            subject=about["subject"],
+            revision_number=about["revision"],
+            consent_texts=view.consent_texts,
+            frame=kept(view.frame),
+        )
+
+    return ReceiptView(tally.signoff_views(session, [row])[0], document)

@@ -1,0 +1,1 @@
+"""Editorial corrections during a vote."""

@@ -1,0 +1,157 @@
+"""What a member sees of the corrections since it answered, and its objection to them (DESIGN §3.2)."""
+
+from __future__ import annotations
+
+import secrets
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Act, Permission, Role, about_of, new_id, require
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, Invalid, Problem, Stale
+from portal.core.i18n.messages import say
+from portal.drafting.text.document import check_text
+from portal.signoffs import emails, tally
+from portal.signoffs.amendment_rules import AmendmentView, Bearing, since
+from portal.signoffs.dto import SignoffView
+from portal.signoffs.models import Objection, RollEntry, Round, RoundState
+from portal.signoffs.preconditions import MAX_REASON, MOVED, roll_line_of
+from portal.signoffs.receipts import document as receipt_document
+from portal.signoffs.seat_check import require_live_seat
+
+OBJECTION_FORMAT: Final = "rensho/objection/1"
+
+
+@dataclass(frozen=True)
+class Corrected:
+    """How a member's answer stands to a text that was corrected since.
+
+    ``since``: the corrections after its answer, oldest first. ``until``: to when it may object; None once
+    that is over, or where its answer does not wait for it. ``signed_id`` is the revision it answered to.
+    """
+
+    answer: SignoffView
+    bearing: Bearing
+    since: tuple[AmendmentView, ...]
+    until: datetime | None
+    signed_id: str
+
+
+def corrected(session: Session, act: Act, *, round_id: str, member_id: str) -> Corrected | None:
+    """How the member's answer stands to the text as it is now.
+
+    None without an answer, or without a correction since. For the member itself and for staff; `NotFound`
+    else.
+    """
+    require(act, Permission.round_read, member_id=member_id)
+    answer = tally.answers(session, round_id).get(member_id)
+    if answer is None:
+        return None
+    row = session.get_one(Round, round_id)
+    later = since(answer.text, tally.amendments(session, round_id))
+    if not later:
+        return None
+    bearing = tally.bearings(session, round_id, {member_id: answer}, act.at)[member_id]
+    waits = bearing is Bearing.waits and row.state is RoundState.open
+    return Corrected(
+        answer,
+        bearing,
+        later,
+        max(one.object_until for one in later) if waits else None,
+        tally.text_of(session, row.letter_id, answer.text).id,
+    )
+
+
+def bearings(session: Session, act: Act, *, round_id: str) -> Mapping[Bearing, int]:
+    """How many approvals count for the corrected text, wait for the time to object, and are asked anew."""
+    require(act, Permission.correction_propose)
+    given = {one: answer for one, answer in tally.answers(session, round_id).items() if answer.approves}
+    return Counter(tally.bearings(session, round_id, given, act.at).values())
+
+
+def object_to(session: Session, act: Act, *, round_id: str, shown: str, reason: str = "") -> Corrected:
+    """The member objects to the corrections since its approval: that does not count for the corrected text.
+
+    *shown* is the digest of the corrected text that was on the screen. Pressed twice, it objected once.
+    Raises `Stale` where the text was corrected again, `Conflict` where the vote or the time to object is
+    over, or nothing of the company's would count by itself.
+    """
+    about = about_of(round_id, shown)
+    require(act, Permission.amendment_object, member_id=act.member_id, about=about)
+    row = db.lock(session, Round, round_id)
+    line = roll_line_of(session, act, row)
+    authority = require_live_seat(session, act, Permission.amendment_object)
+    if (reason := reason.strip()) and (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
+        raise Invalid([Problem("reason", wrong)])
+    view = tally.round_view(session, row)
+    now = corrected(session, act, round_id=round_id, member_id=line.member_id)
+    if now is not None and _has_objected(session, now, line.member_id):
+        return now
+    if not view.takes_acts(act.at):
+        raise Conflict(
+            say("This vote is over. Until the letter has its number you can withdraw your answer.")
+        )
+    if shown != view.revision_digest:
+        raise Stale(MOVED["revision"])
+    if now is None or now.bearing is Bearing.stale or not now.answer.approves:
+        raise Conflict(
+            say("No approval of your company would count for the corrected text; there is nothing to stop.")
+        )
+    if now.until is None:
+        raise Conflict(say("The time to object is over. You can still change or withdraw your answer."))
+    for one in now.since:
+        if act.at < one.object_until:
+            _insert(session, act, one, line=line, reason=reason, authority=authority)
+    emails.to_staff(
+        session, act, template="signoffs/objected", round_=view, roles=(Role.case_manager,),
+        about=f"{line.member_id}:{view.revision_id}", context={"company": dict(line.names), "reason": reason},
+    )  # fmt: skip
+    after = corrected(session, act, round_id=round_id, member_id=line.member_id)
+    assert after is not None
+    return after
+
+
+def _has_objected(session: Session, now: Corrected, member_id: str) -> bool:
+    query = sa.select(Objection.id).where(
+        Objection.member_id == member_id, Objection.amendment_id.in_([one.id for one in now.since])
+    )
+    return session.scalar(query.limit(1)) is not None
+
+
+def _insert(
+    session: Session,
+    act: Act,
+    amendment: AmendmentView,
+    *,
+    line: RollEntry,
+    reason: str,
+    authority: Mapping[str, Any] | None,
+) -> None:
+    objection_id = new_id()
+    document = {
+        "format": OBJECTION_FORMAT,
+        "id": objection_id,
+        "salt": secrets.token_hex(16),
+        "round": line.round_id,
+        "member": line.member_id,
+        "amendment": {"id": amendment.id, "before": amendment.before_digest, "after": amendment.digest},
+        "reason": reason,
+        "evidence": receipt_document.evidence(act, authority),
+    }
+    new = Objection(
+        id=objection_id, amendment_id=amendment.id, round_id=line.round_id, member_id=line.member_id,
+        reason=reason, act=document, digest=digest_of(document), person_id=act.person_id, at=act.at,
+    )  # fmt: skip
+    session.add(new)
+    session.flush()
+    log.append(
+        session, act, "signoffs:amendment:objected", new.id, {"round": line.round_id, "act": new.digest}
+    )

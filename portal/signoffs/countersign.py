@@ -1,0 +1,206 @@
+"""Use cases of the officers: countersign the carried letter, or send it back."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Act, Permission, Role, about_of, new_id, require
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, Forbidden, Invalid, Problem, Stale
+from portal.core.i18n.messages import Sentence, say
+from portal.core.state_machine import move
+from portal.drafting import service as drafting
+from portal.lib.pdf.text.font_fallback import shown, unprintable
+from portal.members import service as members
+from portal.signoffs import emails, tally
+from portal.signoffs.dto import CountersigningView, RoundView
+from portal.signoffs.models import (
+    COUNTERSIGNING_MOVES,
+    Countersignature,
+    Countersigning,
+    CountersigningState,
+    Round,
+)
+from portal.signoffs.preconditions import MOVED
+from portal.signoffs.receipts import document as receipt_document
+from portal.signoffs.rounds import separation_of_duties
+from portal.signoffs.rounds.closing import refuse_countersigning
+from portal.signoffs.seat_check import require_live_seat
+from portal.signoffs.tally import round_row
+
+MAX_REASON: Final = 2_000
+
+
+@dataclass(frozen=True)
+class Signing:
+    """An officer's name and title as printed, by language; ``objection``: why this officer may not sign."""
+
+    names: Mapping[str, str]
+    title: Mapping[str, str]
+    objection: Sentence | None
+
+
+def countersign(
+    session: Session, act: Act, *, round_id: str, revision_digest: str, frame_digest: str
+) -> CountersigningView:
+    """Put the officer's name under the carried letter.
+
+    *revision_digest* and *frame_digest* are those of the text and of the frame that were on the screen.
+
+    The tally is counted again in the same transaction and stands in the act. An officer who presses
+    twice has signed once. Raises `Stale` for another text, `Conflict` where the round is not carried,
+    was sent back, or its quorum no longer holds.
+    """
+    about = about_of(round_id, revision_digest, frame_digest)
+    require(act, Permission.countersignature_place, about=about)
+    row = db.lock(session, Round, round_id)
+    letter = drafting.hold(session, row.letter_id)
+    part = _part(session, row)
+    if act.person_id is None:
+        raise Forbidden(say("A countersignature is a person’s act."))
+    mine = session.scalars(
+        sa.select(Countersignature).where(
+            Countersignature.round_id == round_id, Countersignature.person_id == act.person_id
+        )
+    ).one_or_none()
+    if mine is not None and part.state is not CountersigningState.refused:
+        return _view(session, row)
+    authority = require_live_seat(session, act, Permission.countersignature_place)
+    if (why := separation_of_duties.objection(session, act, row)) is not None:
+        raise Forbidden(why)
+    view = tally.round_view(session, row)
+    if revision_digest != view.revision_digest:
+        raise Stale(MOVED["revision"])
+    if frame_digest != row.frame_digest:
+        raise Stale(MOVED["frame"])
+    _require_part(session, act, view, part)
+    verdict = tally.verdict(session, round_id, act.at)
+    names, title = _printed(session, act, letter.languages)
+    _refuse_unprintable((*names.values(), *title.values()))
+    countersignature_id = new_id()
+    document = receipt_document.countersignature_act(
+        act,
+        countersignature_id=countersignature_id,
+        salt=secrets.token_hex(16),
+        round_={"id": row.id, "number": row.number, "letter": row.letter_id, "rule": row.rule_digest},
+        revision=view.revision_digest,
+        frame=row.frame_digest,
+        tally=verdict.tally.as_json(),
+        authority=authority,
+    )
+    session.add(
+        Countersignature(
+            id=countersignature_id,
+            round_id=round_id,
+            person_id=act.person_id,
+            names=names,
+            title=title,
+            act=document,
+            digest=digest_of(document),
+            at=act.at,
+        )
+    )
+    session.flush()
+    payload = {"round": round_id, "act": digest_of(document)}
+    log.append(session, act, "signoffs:countersignature:placed", countersignature_id, payload)
+    _complete_if_all(session, act, row, part)
+    return _view(session, row)
+
+
+def refuse(session: Session, act: Act, *, round_id: str, reason: str) -> CountersigningView:
+    """Send the carried letter back to drafting, with the reason."""
+    require(act, Permission.countersignature_refuse, about=about_of(round_id))
+    row = db.lock(session, Round, round_id)
+    require_live_seat(session, act, Permission.countersignature_refuse)
+    part = _part(session, row)
+    reason = reason.strip()
+    if not reason or len(reason) > MAX_REASON:
+        raise Invalid([Problem("reason", say("Say why, in at most %(most)s characters.", most=MAX_REASON))])
+    if row.frozen_at is not None or part.state is not CountersigningState.open:
+        raise Conflict(say("The officers have finished with this letter; it cannot be sent back any more."))
+    refuse_countersigning(session, act, row, reason=reason)
+    return _view(session, row)
+
+
+def signing_as(session: Session, act: Act, *, round_id: str) -> Signing:
+    """How the officer's countersignature would be printed, and what keeps this officer from placing it."""
+    require(act, Permission.countersignature_place, to_look=True)
+    row = round_row(session, round_id)
+    letter = drafting.letter_of(session, row.letter_id)
+    return Signing(
+        *_printed(session, act, letter.languages), separation_of_duties.objection(session, act, row)
+    )
+
+
+def _part(session: Session, row: Round) -> Countersigning:
+    part = session.get(Countersigning, row.id)
+    if part is None:
+        raise Conflict(say("The letter is not carried; there is nothing to countersign."))
+    return part
+
+
+def _require_part(session: Session, act: Act, view: RoundView, part: Countersigning) -> None:
+    if part.state is CountersigningState.refused:
+        raise Conflict(say("The letter was sent back to drafting; there is nothing to countersign."))
+    if part.state is CountersigningState.complete:
+        raise Conflict(say("All countersignatures that are needed are there."))
+    if view.superseded:
+        raise Conflict(say("A newer revision was published after the vote; put that one to the vote."))
+    if not tally.verdict(session, view.id, act.at).reached:
+        raise Conflict(say("The quorum no longer holds; the letter goes back to drafting."))
+
+
+def _refuse_unprintable(texts: Iterable[str]) -> None:
+    """Here and not when the letter is issued: only the officer can change the name that he signs with."""
+    for text in texts:
+        plain = text.isascii() and text.isprintable()
+        if not plain and (code := unprintable(text, "serif-bold")):
+            raise Conflict(
+                say(
+                    "“%(text)s” cannot be printed in the letter: no typeface has the character %(code)s. "
+                    "Change your name or title first, then sign.",
+                    text=shown(text),
+                    code=code,
+                )
+            )
+
+
+def _printed(session: Session, act: Act, languages: tuple[str, ...]) -> tuple[dict[str, str], dict[str, str]]:
+    """The officer's name and title as printed, in every language of the letter."""
+    seat = next(
+        (one for one in members.live_seats(session, None, Role.officer) if one.person_id == act.person_id),
+        None,
+    )
+    titles = dict(seat.title) if seat else {}
+    known = next(iter(titles.values()), act.authority)
+    name = seat.person_name if seat else act.person_name
+    return dict.fromkeys(languages, name), {one: titles.get(one) or known for one in languages}
+
+
+def _complete_if_all(session: Session, act: Act, row: Round, part: Countersigning) -> None:
+    query = sa.select(sa.func.count()).select_from(Countersignature)
+    signed = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
+    if signed < row.officers_needed:
+        return
+    part.state = move(
+        COUNTERSIGNING_MOVES, part.state, CountersigningState.complete, say("The officers’ part")
+    )
+    part.closed_at, part.closed_by = act.at, act.person_id
+    session.flush()
+    view = tally.round_view(session, row)
+    log.append(session, act, "signoffs:countersigning:completed", row.id, {"signatures": signed})
+    emails.to_staff(session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,))
+
+
+def _view(session: Session, row: Round) -> CountersigningView:
+    view = tally.countersigning(session, row)
+    assert view is not None
+    return view

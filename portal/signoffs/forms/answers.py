@@ -1,0 +1,220 @@
+"""Forms of this room, and the words of its choices."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from flask_babel import lazy_gettext as _l
+from wtforms import (
+    BooleanField,
+    DateTimeLocalField,
+    HiddenField,
+    RadioField,
+    SelectField,
+    TextAreaField,
+)
+from wtforms.validators import InputRequired, Length, Optional
+
+from portal.core.actor import Permission, about_of
+from portal.core.i18n.messages import Sentence, say
+from portal.signoffs.models import CloseCode, Decision, RoundState, Visibility
+from portal.signoffs.receipts.document import Shown, about
+from portal.signoffs.receipts.labels import ANSWERS
+from portal.web.access import Form, ProofForm, a_year_in_reach
+
+DECISIONS: Final[Mapping[Decision, tuple[Sentence, str]]] = {
+    Decision.approve: (ANSWERS["approve"], "good"),
+    Decision.approve_with_reservation: (ANSWERS["approve_with_reservation"], "wait"),
+    Decision.abstain: (ANSWERS["abstain"], "plain"),
+    Decision.decline: (ANSWERS["decline"], "bad"),
+    Decision.withdraw: (ANSWERS["withdraw"], "plain"),
+}
+STATES: Final[Mapping[RoundState, tuple[Sentence, str]]] = {
+    RoundState.open: (say("open"), "info"),
+    RoundState.carried: (say("carried"), "good"),
+    RoundState.lapsed: (say("lapsed, quorum not reached"), "bad"),
+    RoundState.cancelled: (say("cancelled"), "plain"),
+}
+CLOSE_CODES: Final[Mapping[CloseCode, Sentence]] = {
+    CloseCode.superseded: say("A newer revision of the letter was published."),
+    CloseCode.abandoned: say("The association has given the letter up."),
+}
+VISIBILITIES: Final[Mapping[Visibility, Sentence]] = {
+    Visibility.nothing: say("nothing"),
+    Visibility.counts: say("how many have approved"),
+    Visibility.names: say("who has approved and may be named publicly"),
+}
+
+
+class SignForm(ProofForm):
+    """A member's decision with its consents; the hidden fields say what was on the screen."""
+
+    permission = Permission.signoff_place
+
+    revision = HiddenField()
+    submission = HiddenField()
+    consents = HiddenField()
+    frame = HiddenField()
+    key = HiddenField()
+    decision = RadioField(
+        _l("What does your company decide?"),
+        choices=[
+            (Decision.approve.value, _l("Approve")),
+            (Decision.approve_with_reservation.value, _l("Approve, with a reservation about one part")),
+            (Decision.abstain.value, _l("Abstain")),
+            (Decision.decline.value, _l("Decline")),
+        ],
+        validate_choice=False,
+    )
+    text = BooleanField(_l("We approve the text."))
+    mandate = BooleanField(_l("We give the mandate."))
+    naming = RadioField(
+        _l("How may your company be named?"),
+        choices=[
+            ("public", _l("Publicly: in the addressee’s edition and in the public one")),
+            ("addressee", _l("To the addressee only; in the public edition it is only counted")),
+            ("unnamed", _l("Not at all: it is only counted")),
+        ],
+        validate_choice=False,
+    )
+    listing = RadioField(
+        _l("Where may your works be listed?"),
+        choices=[
+            ("public", _l("In both editions, where your company is named")),
+            ("addressee", _l("In the addressee’s edition only")),
+            ("withheld", _l("Nowhere")),
+        ],
+        validate_choice=False,
+    )
+    corrections = BooleanField(_l("We allow editorial corrections."))
+    section = SelectField(_l("The reservation is about"), validate_choice=False)
+    reservation = TextAreaField(
+        _l("The reservation, in your words"), validators=[Optional(), Length(max=2_000)]
+    )
+    reason = TextAreaField(_l("Reason, if you decline"), validators=[Optional(), Length(max=2_000)])
+
+    @property
+    def shown(self) -> Shown:
+        """The digests of what was on the screen."""
+        return Shown(
+            self.revision.data or "",
+            self.submission.data or None,
+            self.consents.data or "",
+            self.frame.data or "",
+        )
+
+    @property
+    def about(self) -> str:
+        """The round, and all that was on the screen."""
+        return about(self.parts[0] or "", self.shown)
+
+    def fill(self, content: Mapping[str, Any]) -> None:
+        """Enter an answer that was prepared (`preparing.content`)."""
+        consents, objection = content["consents"] or {}, content["reservation"] or {}
+        self.decision.data, self.reason.data = content["decision"], content["reason"]
+        self.section.data, self.reservation.data = objection.get("section_id"), objection.get("text", "")
+        for name in ("text", "mandate", "corrections"):
+            self[name].data = bool(consents.get(name))
+        self.naming.data, self.listing.data = consents.get("naming"), consents.get("listing")
+
+    def answer(self) -> dict[str, Any]:
+        """The answer as entered, as `service.sign` and `service.prepare` take it."""
+        return {
+            "decision": self.decision.data or "",
+            "shown": self.shown,
+            "consents": self.given(),
+            "reason": self.reason.data or "",
+            "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
+        }
+
+    def take_back(self) -> None:
+        """Clear what was consented to: it was about something else than what is shown now."""
+        self.text.data = self.mandate.data = self.corrections.data = False
+        self.naming.data = self.listing.data = None
+
+    def given(self) -> dict[str, Any]:
+        """The consents as entered."""
+        return {
+            "text": self.text.data,
+            "mandate": self.mandate.data,
+            "naming": self.naming.data,
+            "listing": self.listing.data,
+            "corrections": bool(self.corrections.data),
+        }
+
+
+class WithdrawForm(ProofForm):
+    """Taking the answer back; ``shown`` is what the page said that this does."""
+
+    permission = Permission.signoff_withdraw
+
+    key = HiddenField()
+    shown = HiddenField()
+    reason = TextAreaField(_l("Reason (optional)"), validators=[Optional(), Length(max=2_000)])
+
+    @property
+    def about(self) -> str:
+        """The round, and what the page said that withdrawing does."""
+        return about_of(*self.parts, self.shown.data or "")
+
+
+class LiftForm(ProofForm):
+    """Lifting a reservation."""
+
+    permission = Permission.reservation_lift
+
+    shown = HiddenField()
+
+    @property
+    def about(self) -> str:
+        """The reservation with its answer as it was on the screen."""
+        return about_of(*self.parts, self.shown.data or "")
+
+
+class AnswerForm(Form):
+    """Staff's answer to a reservation."""
+
+    answer = TextAreaField(_l("Answer"), validators=[InputRequired(), Length(max=2_000)])
+
+
+class CancelForm(Form):
+    """Why a vote is cancelled."""
+
+    reason = TextAreaField(_l("Reason, for the members"), validators=[InputRequired(), Length(max=2_000)])
+
+
+class ExtendForm(Form):
+    """A later deadline, and why; ``shown`` is the deadline that was on the screen."""
+
+    deadline = DateTimeLocalField(
+        _l("New deadline"),
+        validators=[InputRequired(_l("Give a deadline.")), a_year_in_reach],
+        format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
+    )
+    reason = TextAreaField(_l("Reason, for the members"), validators=[InputRequired(), Length(max=2_000)])
+    shown = HiddenField()
+
+
+class CountersignForm(ProofForm):
+    """An officer's countersignature."""
+
+    permission = Permission.countersignature_place
+
+    revision = HiddenField()
+    frame = HiddenField()
+
+    @property
+    def about(self) -> str:
+        """The round, and the text and the frame that were on the screen."""
+        return about_of(*self.parts, self.revision.data or "", self.frame.data or "")
+
+
+class RefuseForm(ProofForm):
+    """An officer sends the letter back."""
+
+    permission = Permission.countersignature_refuse
+
+    reason = TextAreaField(
+        _l("Why the letter goes back"), validators=[InputRequired(_l("Say why.")), Length(max=2_000)]
+    )

@@ -1,0 +1,136 @@
+"""The form on which the conditions of a vote are set."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any, Final
+
+from flask_babel import lazy_gettext as _l
+from wtforms import DateTimeLocalField, HiddenField, IntegerField, RadioField, TextAreaField
+from wtforms.validators import InputRequired, Length, NumberRange, Optional
+
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import Sentence, say
+from portal.core.parsing import json_of
+from portal.signoffs.models import Visibility
+from portal.signoffs.quorum.builder import Part, from_rule
+from portal.signoffs.quorum.evaluation import parse_rule
+from portal.signoffs.service import Seen, Terms
+from portal.web.access import Form, a_year_in_reach
+from portal.web.jinja.filters import reader_zone
+
+PRESETS: Final[Mapping[str, Sentence]] = {
+    "simple majority": say("Simple majority"),
+    "two thirds": say("Two thirds"),
+    "unanimity": say("Unanimity"),
+    "each category": say("Majority, and each category"),
+}
+"""The buttons with which a rule begins."""
+KINDS: Final[Mapping[str, Sentence]] = {
+    "share": say("A share of the members"),
+    "count": say("A number of approvals"),
+    "category_at_least": say("Approvals from one category"),
+    "must_include": say("Members who must approve"),
+    "declines_at_most": say("A limit to declines"),
+    "works_at_least": say("A number of works"),
+    "all": say("A group of which all hold"),
+    "any": say("A group of which one holds"),
+}
+"""What a condition can be, as the editor calls it."""
+
+
+class RoundForm(Form):
+    """How a vote is held. The rule's conditions are fields of their own (`portal.signoffs.quorum.builder`).
+
+    The hidden fields say what was on the screen (`portal.signoffs.rounds.preview.Seen`); ``members`` the lines of
+    the roll, each with the beginning of its digest, so that the page can point at those that changed.
+    """
+
+    revision = HiddenField()
+    roll = HiddenField()
+    rule = HiddenField()
+    frame = HiddenField()
+    consents = HiddenField()
+    terms = HiddenField()
+    members = HiddenField()
+    abstentions = RadioField(
+        _l("Abstentions"),
+        choices=[("against", _l("count as declining")), ("ignored", _l("are left out of the count"))],
+        default="against",
+    )
+    reservations = RadioField(
+        _l("Approvals with a reservation"),
+        choices=[("count", _l("count at once")), ("hold", _l("count once the reservation is lifted"))],
+        default="count",
+    )
+    own = TextAreaField(
+        _l("A rule as JSON"),
+        description=_l("What you put here takes the place of the conditions above."),
+        validators=[Optional(), Length(max=20_000)],
+        render_kw={"spellcheck": "false"},
+    )
+    deadline = DateTimeLocalField(
+        _l("Deadline"),
+        validators=[InputRequired(_l("Give a deadline.")), a_year_in_reach],
+        format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
+    )
+    visibility = RadioField(
+        _l("What members see of each other before the letter is issued"),
+        choices=[
+            (Visibility.nothing.value, _l("nothing")),
+            (Visibility.counts.value, _l("how many have approved")),
+            (Visibility.names.value, _l("who has approved and may be named publicly")),
+        ],
+        default=Visibility.nothing.value,
+    )
+    officers_needed = IntegerField(
+        _l("Officers who countersign"), default=1, validators=[InputRequired(), NumberRange(min=1, max=20)]
+    )
+
+    @property
+    def seen(self) -> Seen:
+        """The digests of what was on the screen."""
+        return Seen(**{name: self[name].data or "" for name in Seen.__dataclass_fields__})
+
+    @property
+    def chosen(self) -> Terms:
+        """The terms as entered; the deadline is typed in the reader's time zone."""
+        local: datetime = self.deadline.data
+        return Terms(
+            local.replace(tzinfo=local.tzinfo or reader_zone()).astimezone(UTC),
+            Visibility(self.visibility.data),
+            self.officers_needed.data,
+        )
+
+    def show_members(self, digests: Mapping[str, str]) -> set[str]:
+        """Put the lines (digests by member id) into ``members``; the ids of those that have changed.
+
+        Who is not on the roll any more is among them.
+        """
+        now = {f"{member_id}:{digest[7:19]}" for member_id, digest in digests.items()}
+        was = set((self.members.data or "").split())
+        self.members.data = " ".join(sorted(now))
+        return {one.partition(":")[0] for one in was ^ now} if was else set()
+
+    def take_json(self) -> Part | None:
+        """The conditions of the rule given as JSON, which also sets how abstentions and reservations count.
+
+        None where there is none. Raises `Invalid`; then the text stays in its field.
+        """
+        if not (self.own.data or "").strip():
+            return None
+        rule = _parsed(self.own.data)
+        self.abstentions.data, self.reservations.data = rule["abstentions"], rule["reservations"]
+        self.own.data = ""
+        return from_rule(rule["condition"])
+
+
+def _parsed(text: str) -> dict[str, Any]:
+    try:
+        value = json_of(text)
+    except ValueError as error:
+        raise Invalid([Problem("own", say("This is not JSON: %(error)s", error=str(error)))]) from error
+    if not isinstance(value, dict):
+        raise Invalid([Problem("own", say("A rule is a JSON object."))])
+    return parse_rule(value)

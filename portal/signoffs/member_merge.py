@@ -1,0 +1,45 @@
+"""When two entries of one member become one: what it signed stays what it is, so nothing may be running."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.i18n.messages import say, say_n, text_in
+from portal.drafting import service as drafting
+from portal.members.merge_plan import Moving
+from portal.signoffs.models import RollEntry, Round, RoundState, Signoff
+
+
+def moving(session: Session, *, twin_id: str) -> Moving:
+    """Why the entry cannot go yet (a vote with it on the roll is not over), and what stays under it.
+
+    A carried vote is over when its letter goes out or is given up: until then an approval can be withdrawn,
+    and only people of the entry that gave it may.
+    """
+    running = [row for row in _on_roll(session, twin_id) if _runs(session, row)]
+    refusals = tuple(
+        say(
+            "It is on the roll of the vote on revision %(number)s of “%(subject)s”, which is not over. Merge "
+            "the entries when the letter has gone out, or close the vote or give the letter up first.",
+            number=drafting.revision_of(session, row.revision_id).number,
+            subject=text_in(drafting.letter_of(session, row.letter_id).title, "ja"),
+        )
+        for row in running
+    )  # fmt: skip
+    signed = session.scalar(
+        sa.select(sa.func.count()).select_from(Signoff).where(Signoff.member_id == twin_id)
+    )
+    told = say_n("%(n)s sign-off, in its name of then", "%(n)s sign-offs, in its name of then", signed or 0)
+    return Moving(refusals, (), (told,) if signed else ())
+
+
+def _on_roll(session: Session, member_id: str) -> list[Round]:
+    query = sa.select(Round).join(RollEntry, RollEntry.round_id == Round.id)
+    states = (RoundState.open, RoundState.carried)
+    query = query.where(RollEntry.member_id == member_id, Round.state.in_(states), Round.frozen_at.is_(None))
+    return list(session.scalars(query.order_by(Round.id)))
+
+
+def _runs(session: Session, row: Round) -> bool:
+    return drafting.letter_of(session, row.letter_id).abandoned_at is None

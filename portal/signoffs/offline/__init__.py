@@ -1,0 +1,1 @@
+"""Answers given by phone, paper or email."""

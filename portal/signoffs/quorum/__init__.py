@@ -1,0 +1,1 @@
+"""Quorum rules and their evaluation; no I/O."""

@@ -1,0 +1,32 @@
+"""The mailed receipt carries a checkpoint over its sign-off: so every member is a witness of the log."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Act, system_act
+from portal.signoffs.receipts.document import LOGGED
+
+
+def checkpoint_for(key: log.LogKey, receipt: Mapping[str, Any]) -> dict[str, str]:
+    """``checkpoint``, for the message about ``signoff_id``; signed now if none covers the sign-off yet.
+
+    Empty where the log may not be signed: a company has to hear of an act in its name all the same.
+    """
+    act = system_act(datetime.now(UTC))
+    try:
+        signed = db.read(_covering, act, receipt["signoff_id"]) or db.run(log.sign_checkpoint, act, key=key)
+    except log.Inconsistent:
+        return {}
+    return {"checkpoint": signed.text}
+
+
+def _covering(session: Session, _act: Act, signoff_id: str) -> log.SignedCheckpoint | None:
+    latest, position = log.latest_checkpoint(session), log.position_of(session, LOGGED, signoff_id)
+    return latest if latest and position is not None and position < latest.size else None

@@ -1,0 +1,45 @@
+"""Render a receipt as a PDF/A-3 with its proof (`receipts.proof_document`) embedded.
+
+The pages depend only on that file, the layout and the language. Verification renders them again and
+compares bytes, so a released layout must never change. To change a receipt's wording, design or languages:
+
+1. Copy ``receipt_v1.py`` and ``receipt_v1_wording.py`` to ``receipt_v2…``, without the legacy renderer and
+   `CatalogueWording`, and edit the copies. Keep the attachment's name.
+2. Add the new layout to `LAYOUTS`. New receipts use the highest number; verification tries them all, so the
+   PDF does not need to state its layout.
+3. Add a baseline to ``tests/upgrade`` when it is released.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from portal.core.i18n.messages import fitting
+from portal.signoffs.receipts import layout_v1
+
+EMBEDDED: Final = layout_v1.ATTACHMENT_NAME
+"""The name of the embedded file, which holds all that is needed to check the receipt."""
+
+
+@dataclass(frozen=True)
+class ReceiptLayout:
+    """A renderer and the languages it has frozen wording for; the first language is the fallback."""
+
+    render: Callable[[Mapping[str, Any], str], bytes]
+    languages: tuple[str, ...]
+
+
+LAYOUTS: Final[Mapping[int, ReceiptLayout]] = {
+    1: ReceiptLayout(layout_v1.render_pdf, layout_v1.LANGUAGES),
+}
+
+
+def receipt_pdf(proof: Mapping[str, Any], language: str) -> bytes:
+    """Render a `receipts.proof_document` in the newest layout; in English if that lacks *language*.
+
+    Raises `KeyError`, `ValueError`, `TypeError` or `Invalid` if *proof* is not such a document.
+    """
+    layout = LAYOUTS[max(LAYOUTS)]
+    return layout.render(proof, fitting(language, layout.languages) or layout.languages[0])

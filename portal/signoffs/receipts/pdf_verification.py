@@ -1,0 +1,51 @@
+"""Whether a receipt's PDF holds: the proof in it, and pages that say what is proved. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from portal.core.errors import Refused
+from portal.core.i18n.messages import LANGUAGES, say
+from portal.signoffs.receipts import layout_v1
+from portal.signoffs.receipts.pdf import LAYOUTS
+from portal.signoffs.receipts.verification import Proved, Step, check
+
+
+def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
+    """Every step on a PDF (*data*) and the file embedded in it (*document*).
+
+    The pages are printed again from the file and compared byte by byte, so that nothing can be changed or
+    added. Every released layout is tried in each of its languages.
+    """
+    proved = check(document, vkey)
+    same = proved.holds and data in _render_candidates(document)
+    seen = (
+        say("They are just what the portal prints for this answer.")
+        if same
+        else say(
+            "They are not what this program prints for the file embedded in the PDF. "
+            "Believe that file, not the pages: take it out and check it alone."
+        )
+    )
+    return replace(proved, steps=(*proved.steps, Step("pages", say("The pages"), holds=same, seen=seen)))
+
+
+def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:
+    """Yield each PDF that a release may have printed for *document*, newest layout first."""
+    for number in sorted(LAYOUTS, reverse=True):
+        for language in LAYOUTS[number].languages:
+            yield _try_render(LAYOUTS[number].render, document, language)
+    for language in LANGUAGES:
+        if language not in layout_v1.LANGUAGES:
+            yield _try_render(layout_v1.render_legacy_pdf, document, language)
+
+
+def _try_render(
+    render: Callable[[Mapping[str, Any], str], bytes], document: Mapping[str, Any], language: str
+) -> bytes | None:
+    try:
+        return render(document, language)
+    except (Refused, KeyError, TypeError, AttributeError, ValueError):  # data that this layout cannot print
+        return None

@@ -1,0 +1,148 @@
+"""Whether a receipt holds, step by step, with nothing but the file and the log's key. Pure.
+
+Everything in the file is bound by one of the steps: change a letter anywhere, and one of them says so.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from portal.audit import commitment, merkle
+from portal.audit.signed_note import NoteError, TlogProof, Verifier
+from portal.core.digest import digest_of
+from portal.core.i18n.messages import Sentence, say
+from portal.signoffs.receipts.document import LOGGED, PROOF_FORMAT, verify_receipt
+from portal.signoffs.receipts.labels import answered
+
+_BROKEN: Final = (KeyError, TypeError, AttributeError, ValueError, RecursionError)
+"""What reading a file raises that somebody else has put together."""
+
+
+HOLDS: Final = say("The log holds exactly the answer in this receipt.")
+HOLDS_NOT: Final = say("Not proved: this file does not show that the log holds this answer.")
+
+
+@dataclass(frozen=True)
+class Step:
+    """One thing that was tried: what it is about, whether it holds, and what was seen."""
+
+    name: str
+    title: Sentence
+    holds: bool
+    seen: Sentence
+
+
+@dataclass(frozen=True)
+class Proved:
+    """The steps in order. ``document`` is the file's content: to be believed only where `holds`."""
+
+    document: Mapping[str, Any]
+    steps: tuple[Step, ...]
+
+    @property
+    def holds(self) -> bool:
+        """Whether the log of the key holds just this answer."""
+        return all(step.holds for step in self.steps)
+
+    def lines(self, language: str) -> Iterator[str]:
+        """For a terminal: the answer to the question, what was answered if it holds, and what was tried."""
+        yield (HOLDS if self.holds else HOLDS_NOT).render(language)
+        if self.holds:
+            for name, value in answered(self.document["receipt"], language):
+                yield f"  {name.render(language)}: {value}"
+        for step in self.steps:
+            mark = "ok " if step.holds else "NO "
+            yield f"  {mark} {step.title.render(language)}: {step.seen.render(language)}"
+
+
+def verify_logged(document: Mapping[str, Any], vkey: str) -> bool:
+    """Whether a `receipts.proof_document` shows that the log of this key holds this very sign-off."""
+    return check(document, vkey).holds
+
+
+def check(document: Mapping[str, Any], vkey: str) -> Proved:
+    """Every step on a `receipts.proof_document`; *vkey* is the log's verifier key, from elsewhere."""
+    steps = (
+        _step(
+            "receipt",
+            say("The receipt"),
+            lambda: document["format"] == PROOF_FORMAT and verify_receipt(document["receipt"]),
+            say(
+                "Answer, consents and all that was printed around the text have the digests they should have."
+            ),
+            say("Something in it was changed, or it is no receipt: the digests do not fit."),
+        ),
+        _step(
+            "text",
+            say("The text of the letter"),
+            lambda: _is_the_text(document),
+            say("It is in the file, and is the one that was on the signatory’s screen."),
+            say("The text in the file is not the one that was answered."),
+        ),
+        _step(
+            "opening",
+            say("The entry in the log"),
+            lambda: _speaks_of_it(document),
+            say("It speaks of exactly this answer."),
+            say("It does not speak of this answer."),
+        ),
+        _logged(document, vkey),
+    )
+    return Proved(document, steps)
+
+
+def _step(name: str, title: Sentence, holds: Callable[[], Any], good: Sentence, bad: Sentence) -> Step:
+    try:
+        held = bool(holds())
+    except (NoteError, *_BROKEN):
+        held = False
+    return Step(name, title, held, good if held else bad)
+
+
+def _is_the_text(document: Mapping[str, Any]) -> bool:
+    text, receipt = document["text"], document["receipt"]
+    return bool(digest_of(text) == receipt["revision"]["digest"] and text["subject"] == receipt["subject"])
+
+
+def _speaks_of_it(document: Mapping[str, Any]) -> bool:
+    """The opening is that of the entry in the proof, and what it opens is about this act, with its digest."""
+    opening, receipt = document["opening"], document["receipt"]
+    entry = TlogProof.parse(document["proof"]).extra
+    content = opening["content"]
+    told = content["kind"], content["subject"], content["payload"]["act"]
+    return (
+        set(opening) == {"salt", "content"}
+        and entry is not None
+        and commitment.opens(entry, opening)
+        and told == (LOGGED, receipt["act"]["id"], receipt["digest"])
+    )
+
+
+def _logged(document: Mapping[str, Any], vkey: str) -> Step:
+    """The entry is under a checkpoint that the key has signed."""
+    name, title = "log", say("The log’s signature")
+    try:
+        if set(document) != {"format", "receipt", "text", "opening", "proof", "vkey"}:
+            return Step(
+                name, title, holds=False, seen=say("There is more in the file than belongs to a receipt.")
+            )
+        if document["vkey"] != vkey.strip():
+            return Step(
+                name,
+                title,
+                holds=False,
+                seen=say("The receipt names another key than the one it is checked with."),
+            )
+        proof = TlogProof.parse(document["proof"])
+        checkpoint = proof.verify(merkle.leaf_hash(proof.extra or b""), Verifier.parse(vkey.strip()))
+    except NoteError as error:
+        return Step(name, title, holds=False, seen=error.sentence)
+    except _BROKEN:
+        return Step(name, title, holds=False, seen=say("There is no proof in the file."))
+    seen = say(
+        "%(origin)s has signed for its first %(size)s entries; this one is number %(index)s of them.",
+        origin=checkpoint.origin, size=checkpoint.size, index=proof.index + 1,
+    )  # fmt: skip
+    return Step(name, title, holds=True, seen=seen)

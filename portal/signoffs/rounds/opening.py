@@ -1,0 +1,141 @@
+"""Use case: opening a vote. What it would mean stands in `portal.signoffs.rounds.preview`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, Invalid, Problem, Stale
+from portal.core.i18n.messages import Sentence, say
+from portal.drafting import service as drafting
+from portal.signoffs import consents, emails, tally
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import RollEntry, Round, RoundState, Visibility
+from portal.signoffs.rounds import frame, readiness
+from portal.signoffs.rounds.preview import Seen, Terms, seen_now
+from portal.signoffs.rounds.roll import Rule, bound_rule, facts_now, roll_digest, roll_now, roll_row
+
+MAX_OFFICERS: Final = 20
+MAX_REASON: Final = 2_000
+"""Characters of a reason."""
+
+MOVED: Final[Mapping[str, Sentence]] = {
+    "revision": say(
+        "A newer revision was published after you opened this page. Read again what is put to the vote."
+    ),
+    "roll": say(
+        "Who votes, or what is known of a member, changed after you opened this page. Read the roll again."
+    ),
+    "rule": say("The rule is not the one that this page showed. Read it again before you open the vote."),
+    "frame": say(
+        "The addressee, the exhibits or something else printed around the text changed after you opened this "
+        "page. Read it again."
+    ),
+    "consents": say("The words of the consents changed after you opened this page. Read it again."),
+    "terms": say(
+        "The deadline, the officers or what members see of each other are not as this page showed them. Read "
+        "them again before you open the vote."
+    ),
+}
+"""What a refusal says, by the part of `Seen` that is not what it was."""
+
+
+def open_round(
+    session: Session,
+    act: Act,
+    *,
+    letter_id: str,
+    rule: Rule,
+    deadline: datetime,
+    visibility: Visibility = Visibility.nothing,
+    officers_needed: int = 1,
+    seen: Seen | None = None,
+    seal: readiness.SealFacts | None = None,
+) -> RoundView:
+    """Put the letter's latest revision to the vote of the members that have joined the campaign.
+
+    *rule* is anything `portal.signoffs.quorum.evaluation.parse_rule` reads, members named by id; *deadline* is
+    aware. Roll, rule, revision, frame, works submissions and consent texts are frozen with digests.
+    *seen* is what was on the screen of whoever opens it (`portal.signoffs.rounds.preview`): nothing else is opened.
+    *seal* is the key that the letter would be sealed with, where the caller knows it.
+
+    Raises `Invalid` for a bad rule, `Conflict` with what stops the round, `Stale` where *seen* has moved.
+    """
+    require(act, Permission.round_open)
+    # Held, so that nobody leaves, and addressee and exhibits stay, between our reading and our writing.
+    campaigns.hold(session, drafting.letter_of(session, letter_id).campaign_id)
+    letter = drafting.hold(session, letter_id)
+    lines = roll_now(session, letter)
+    bound = bound_rule(rule, lines)
+    if not 1 <= officers_needed <= MAX_OFFICERS:
+        raise Invalid([Problem("officers_needed", say("At least one officer countersigns, 20 at most."))])
+    deadline = deadline.astimezone(UTC)
+    around = frame.frame_now(session, act, letter, lines)
+    if seen is not None:
+        terms = Terms(deadline, visibility, officers_needed)
+        _require_seen(seen, seen_now(letter, lines, bound, around, terms))
+    facts = facts_now(
+        session, act, letter, lines, bound, deadline, officers_needed=officers_needed, seal=seal
+    )
+    items = readiness.check(facts)
+    if not readiness.may_open(items) or letter.latest is None:
+        raise Conflict(next(item.told for item in items if item.standing is readiness.Standing.stop))
+    texts = consents.consent_texts()
+    number = session.scalar(sa.select(sa.func.max(Round.number)).where(Round.letter_id == letter_id)) or 0
+    row = Round(
+        id=new_id(),
+        letter_id=letter_id,
+        number=number + 1,
+        revision_id=letter.latest.id,
+        revision_digest=letter.latest.digest,
+        rule=bound,
+        rule_digest=digest_of(bound),
+        consent_texts=texts,
+        consent_digest=consents.consent_digest(texts),
+        roll_digest=roll_digest(lines),
+        frame=around,
+        frame_digest=frame.frame_digest(around),
+        visibility=visibility,
+        officers_needed=officers_needed,
+        deadline=deadline,
+        state=RoundState.open,
+        opened_at=act.at,
+        opened_by=act.person_id,
+    )
+    session.add(row)
+    session.flush()
+    db.bulk_insert(session, RollEntry.__table__, [{"round_id": row.id, **roll_row(line)} for line in lines])
+    view = tally.round_view(session, row)
+    log.append(session, act, "signoffs:round:opened", row.id, _logged(view, len(lines)))
+    emails.to_members(
+        session, act, template="signoffs/opened", round_=view, member_ids=[line.member_id for line in lines]
+    )
+    return view
+
+
+def _require_seen(seen: Seen, now: Seen) -> None:
+    """What you saw is what you open (DESIGN §3.2, for staff)."""
+    for name, digest in vars(now).items():
+        if getattr(seen, name) != digest:
+            raise Stale(MOVED[name])
+
+
+def _logged(view: RoundView, roll: int) -> dict[str, Any]:
+    return {
+        "letter": view.letter_id,
+        "revision": view.revision_digest,
+        "rule": view.rule_digest,
+        "roll": view.roll_digest,
+        "members": roll,
+        "consents": view.consent_digest,
+        "frame": view.frame_digest,
+    }

@@ -1,0 +1,27 @@
+"""Pages for votes, answers and receipts. Importing a module adds its routes to the blueprint."""
+
+from portal.signoffs.views import (
+    answers,
+    corrections,
+    countersign,
+    offline,
+    opening,
+    receipts,
+    round_changes,
+    rounds,
+    what_if,
+)
+from portal.signoffs.views.base import bp
+
+__all__ = [
+    "answers",
+    "bp",
+    "corrections",
+    "countersign",
+    "offline",
+    "opening",
+    "receipts",
+    "round_changes",
+    "rounds",
+    "what_if",
+]

@@ -1,0 +1,173 @@
+"""A member answers: the sign-off page, withdrawing, lifting a reservation, leaving the campaign."""
+
+from __future__ import annotations
+
+from flask import render_template, request
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Act, Permission, new_id
+from portal.core.errors import NotFound, Problem, Refused, Stale
+from portal.core.i18n.messages import Sentence, say
+from portal.drafting import service as drafting
+from portal.drafting.service import languages_first
+from portal.members import names
+from portal.signoffs import service
+from portal.signoffs.answers.coalition_preview import as_it_stands
+from portal.signoffs.answers.page_context import asked
+from portal.signoffs.answers.service import ANSWER_MOVED
+from portal.signoffs.forms.answers import LiftForm, SignForm, WithdrawForm
+from portal.signoffs.preconditions import MOVED, WITHDRAWING_MOVED, shown_now, withdrawing_now
+from portal.signoffs.views.base import bp, problems_of, show_now, signed_revision, with_
+from portal.web.access import current_act, language, route
+from portal.web.responses import done
+from portal.works import service as works
+
+
+@route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))
+def sign(round_id: str) -> ResponseReturnValue:
+    """The sign-off page: text, name, works, consents, decision."""
+    act, form = current_act(), SignForm().binds(round_id)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            if request.form.get("do") == "prepare":
+                db.run(service.prepare, act, round_id=round_id, **form.answer())
+                sentence = say("The answer is prepared; your company’s signatories are told.")
+                return done(sentence, "signoffs.sign", round_id=round_id)
+            receipt_ = db.run(
+                service.sign, form.prove(), round_id=round_id, key=form.key.data or "", **form.answer()
+            )
+            return done(
+                say("Your company’s answer is placed. This is the receipt."),
+                "signoffs.receipt",
+                signoff_id=receipt_.signoff.id,
+            )
+        except NotFound:
+            raise
+        except Refused as error:
+            problems = problems_of(error)
+            if isinstance(error, Stale):
+                form.take_back()
+                form.key.data = None  # what is sent next is another answer
+    return _sign_page(act, round_id, form, problems)
+
+
+def _sign_page(act: Act, round_id: str, form: SignForm, problems: tuple[Problem, ...]) -> ResponseReturnValue:
+    """The page with the form as it was sent and what is wrong with it; consents only to what is shown."""
+    ballot = db.read(service.ballot, act, round_id=round_id)
+    view = ballot.round
+    submission = db.read(
+        lambda session, _act: works.latest_submission(session, view.campaign_id, ballot.line.member_id), act
+    )
+    if submission is not None and submission.state == "returned":
+        submission = None
+    # Who is on the roll reads the text of its vote, also after it has left the campaign.
+    revision = db.read(lambda session, _act: drafting.revision_of(session, view.revision_id), act)
+    codes = languages_first(revision.document.languages, language())
+    form.section.choices = [(one.id, one.heading) for one in revision.document.sections[codes[0]]]
+    shown = shown_now(view, submission.digest if submission else None)
+    signed = signed_revision(view.letter_id)
+    told = db.read(asked, act, view=view, member_id=ballot.line.member_id, shown=shown, signed=signed)
+    if told.prepared is not None and request.method == "GET":
+        form.fill(told.prepared.content)
+    now = {name: digest or "" for name, digest in shown.as_json().items()}
+    moved = show_now(form, now, MOVED)
+    if moved:
+        form.take_back()
+    problems = with_(moved, problems)
+    form.key.data = form.key.data or new_id()
+    page = render_template(
+        "signoffs/sign.html",
+        ballot=ballot,
+        round=view,
+        revision=revision,
+        codes=codes,
+        submission=submission,
+        listed=_listed(act, submission.id) if submission else (),
+        form=form,
+        problems=problems,
+        takes=view.takes_acts(act.at),
+        act=act,
+        asked=told,
+        own_place=names.place_sentence(ballot.line, view.frame["order"]),
+        printed=names.printed_names(ballot.line.names, ballot.line.language),
+        behalf=db.read(as_it_stands, act, view=view, languages=codes),
+    )
+    return page, 422 if problems or form.errors else 200
+
+
+def _listed(act: Act, submission_id: str) -> list[tuple[Sentence, int]]:
+    """How many works the submission lets be listed where, in words."""
+    found = db.read(lambda session, _act: works.listed_where(session, submission_id), act)
+    return [(works.LISTING_WORDS[one], number) for one, number in found.items()]
+
+
+@route(bp, "/rounds/<round_id>/withdraw", Permission.signoff_withdraw, methods=("GET", "POST"))
+def withdraw(round_id: str) -> ResponseReturnValue:
+    """Take the answer back."""
+    act, form = current_act(), WithdrawForm().binds(round_id)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            receipt_ = db.run(
+                service.withdraw,
+                form.prove(),
+                round_id=round_id,
+                key=form.key.data or "",
+                reason=form.reason.data or "",
+                shown=form.shown.data or "",
+            )
+            sentence = say("Your company’s answer is withdrawn. This is the receipt.")
+            return done(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
+        except Refused as error:
+            problems = problems_of(error)
+    ballot = db.read(service.ballot, act, round_id=round_id)
+    does = withdrawing_now(ballot.round, act.at)
+    problems = with_(show_now(form, {"shown": does}, {"shown": WITHDRAWING_MOVED}), problems)
+    form.key.data = form.key.data or new_id()
+    page = render_template(
+        "signoffs/withdraw.html", ballot=ballot, round=ballot.round, does=does, form=form, problems=problems
+    )
+    return page, 422 if problems or form.errors else 200
+
+
+@route(
+    bp,
+    "/rounds/<round_id>/reservations/<reservation_id>/lift",
+    Permission.reservation_lift,
+    methods=("GET", "POST"),
+)
+def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
+    """Lift the own reservation."""
+    act, form = current_act(), LiftForm().binds(reservation_id)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            db.run(
+                service.lift_reservation,
+                form.prove(),
+                reservation_id=reservation_id,
+                shown=form.shown.data or "",
+                round_id=round_id,
+            )
+            return done(say("The reservation is lifted."), "signoffs.sign", round_id=round_id)
+        except Refused as error:
+            problems = problems_of(error)
+    ballot = db.read(service.ballot, act, round_id=round_id)
+    reservation = ballot.stands.reservation if ballot.stands else None
+    if reservation is None or reservation.id != reservation_id:
+        raise NotFound(say("Your company has answered anew since; this reservation no longer stands."))
+    problems = with_(show_now(form, {"shown": reservation.digest}, {"shown": ANSWER_MOVED}), problems)
+    page = render_template(
+        "signoffs/lift.html", ballot=ballot, round=ballot.round, form=form, problems=problems
+    )
+    return page, 422 if problems or form.errors else 200
+
+
+@route(bp, "/campaigns/<campaign_id>/leave", Permission.campaign_leave, methods=("POST",))
+def leave(campaign_id: str) -> ResponseReturnValue:
+    """The member leaves the campaign, unless a vote keeps it there."""
+    reason = request.form.get("reason", "")[:2_000]
+    db.run(service.leave_campaign, current_act(), campaign_id=campaign_id, reason=reason)
+    return done(say("Your company has left the campaign."), "campaigns.index")

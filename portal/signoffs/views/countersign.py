@@ -1,0 +1,109 @@
+"""Officers countersign the carried letter, or send it back."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from flask import render_template
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Act, Permission
+from portal.core.errors import Problem, Refused
+from portal.core.i18n.messages import say
+from portal.drafting import service as drafting
+from portal.drafting.service import languages_first
+from portal.signoffs import service
+from portal.signoffs.answers.coalition_preview import as_it_stands
+from portal.signoffs.forms.answers import CountersignForm, RefuseForm
+from portal.signoffs.preconditions import MOVED
+from portal.signoffs.views.base import bp, headings, problems_of, show_now, with_
+from portal.web.access import current_act, language, route
+from portal.web.jinja.filters import language_in_words
+from portal.web.responses import done
+
+BETWEEN = {"ja": "　"}
+"""What parts a name from its title, where it is no comma."""
+
+
+@route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read, methods=("GET", "POST"))
+def countersign(round_id: str) -> ResponseReturnValue:
+    """The officers' page: tally, roll, reservations, text; and the countersignature."""
+    act, form = current_act(), CountersignForm().binds(round_id)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            db.run(
+                service.countersign,
+                form.prove(),
+                round_id=round_id,
+                revision_digest=form.revision.data or "",
+                frame_digest=form.frame.data or "",
+            )
+            return done(say("Your countersignature is placed."), "signoffs.countersign", round_id=round_id)
+        except Refused as error:
+            problems = problems_of(error)
+    return _officers_page(
+        act, round_id, form, RefuseForm(formdata=None, prefix="refuse").binds(round_id), problems
+    )
+
+
+@route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))
+def refuse(round_id: str) -> ResponseReturnValue:
+    """An officer sends the letter back."""
+    act, form = current_act(), RefuseForm(prefix="refuse").binds(round_id)
+    try:
+        db.run(service.refuse, form.prove(), round_id=round_id, reason=form.reason.data or "")
+    except Refused as error:
+        return _officers_page(
+            act, round_id, CountersignForm(formdata=None).binds(round_id), form, problems_of(error)
+        )
+    return done(
+        say("The letter goes back to drafting; the reason is with the staff."),
+        "signoffs.show",
+        round_id=round_id,
+    )
+
+
+def _officers_page(
+    act: Act, round_id: str, form: CountersignForm, refuse_form: RefuseForm, problems: tuple[Problem, ...]
+) -> ResponseReturnValue:
+    view = db.read(service.get_round, act, round_id=round_id)
+    counted, lines, stand = db.read(
+        lambda session, _act: (
+            service.verdict(session, round_id, act.at),
+            service.roll(session, round_id),
+            service.standing(session, round_id, act.at),
+        ),
+        act,
+    )
+    revision = db.read(drafting.revision, act, revision_id=view.revision_id)
+    now = {"revision": view.revision_digest, "frame": view.frame_digest}
+    problems = with_(show_now(form, now, MOVED), problems)
+    part = view.countersigning
+    signs = act.may(Permission.countersignature_place)
+    signing = db.read(service.signing_as, act, round_id=round_id) if signs else None
+    page = render_template(
+        "signoffs/countersign.html",
+        round=view,
+        verdict=counted,
+        lines=sorted(lines, key=lambda line: line.reading),
+        stand=stand,
+        revision=revision,
+        codes=languages_first(revision.document.languages, language()),
+        headings=headings(act, view.revision_id),
+        form=form,
+        refuse_form=refuse_form,
+        problems=problems,
+        signing=signing,
+        printed=_printed(signing, revision.document.languages) if signing else (),
+        mine=part is not None and any(one.person_id == act.person_id for one in part.signatures),
+        behalf=db.read(as_it_stands, act, view=view, languages=revision.document.languages),
+    )
+    return page, 422 if problems or form.errors else 200
+
+
+def _printed(signing: service.Signing, languages: Iterable[str]) -> list[tuple[str, str]]:
+    """In the part of each language, what stands under the letter."""
+    lines = {code: filter(None, (signing.names[code], signing.title[code])) for code in languages}
+    return [(language_in_words(code), BETWEEN.get(code, ", ").join(parts)) for code, parts in lines.items()]

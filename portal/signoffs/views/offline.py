@@ -1,0 +1,176 @@
+"""Staff records what companies said outside the portal: entering, looking at the evidence, confirming."""
+
+from __future__ import annotations
+
+import io
+
+from flask import current_app, render_template, send_file
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Act, Permission, new_id
+from portal.core.errors import NotFound, Problem, Refused
+from portal.core.i18n.messages import say
+from portal.drafting import service as drafting
+from portal.drafting.service import languages_first
+from portal.members.forms.authority import uploads_of
+from portal.signoffs import service, tally
+from portal.signoffs.forms.offline import ConfirmForm, HeardForm, SendBackForm
+from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.validation import CHANNEL_WORDS, Channel
+from portal.signoffs.preconditions import MOVED, shown_now, submission_now
+from portal.signoffs.views.base import bp, headings, problems_of, show_now, with_
+from portal.web.access import current_act, language, route
+from portal.web.responses import done
+
+
+@bp.app_template_filter("by_which_way")
+def by_which_way(channel: str) -> str:
+    """By which way a company answered that did not do it here, in the reader's words."""
+    return CHANNEL_WORDS[Channel(channel)].render(language())
+
+
+@route(bp, "/rounds/<round_id>/heard", Permission.answer_record)
+def heard(round_id: str) -> ResponseReturnValue:
+    """What was recorded in a vote, and the companies for which an answer can be."""
+    act = current_act()
+    view = db.read(service.get_round, act, round_id=round_id)
+    lines, stand = db.read(
+        lambda session, _act: (service.roll(session, round_id), tally.answers(session, round_id)), act
+    )
+    entered = db.read(offline.of_round, act, round_id=round_id)
+    waiting = {one.member_id for one in entered if one.state == "waiting"}
+    own = {member for member, one in stand.items() if one.recorded is None}
+    return render_template(
+        "signoffs/heard.html", round=view, entered=entered, takes=view.takes_acts(act.at), stand=stand,
+        open_lines=sorted(
+            (one for one in lines if one.member_id not in waiting | own), key=lambda one: one.reading
+        ),
+    )  # fmt: skip
+
+
+@route(bp, "/rounds/<round_id>/heard/<member_id>", Permission.answer_record, methods=("GET", "POST"))
+def record(round_id: str, member_id: str) -> ResponseReturnValue:
+    """Enter what a company said."""
+    act, form = current_act(), HeardForm()
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            entered = db.run(
+                offline.enter, act, round_id=round_id, member_id=member_id, **form.entered,
+                uploads=uploads_of(form.files), files=current_app.extensions["rensho-house"].files,
+            )  # fmt: skip
+        except NotFound:
+            raise
+        except Refused as error:
+            problems = problems_of(error)
+        else:
+            sentence = say("It is written down, and counts once a colleague has confirmed it.")
+            return done(sentence, "signoffs.heard_answer", heard_id=entered.id)
+    return _record_page(act, round_id, member_id, form, problems)
+
+
+def _record_page(
+    act: Act, round_id: str, member_id: str, form: HeardForm, problems: tuple[Problem, ...]
+) -> ResponseReturnValue:
+    view = db.read(service.get_round, act, round_id=round_id)
+    lines = db.read(lambda session, _act: service.roll(session, round_id), act)
+    line = next((one for one in lines if one.member_id == member_id), None)
+    if line is None:
+        raise NotFound(say("This company is not on the roll of this vote."))
+    given = db.read(lambda session, _act: submission_now(session, view.campaign_id, member_id), act)
+    revision = db.read(drafting.revision, act, revision_id=view.revision_id)
+    code = languages_first(revision.document.languages, language())[0]
+    form.section.choices = [(one.id, one.heading) for one in revision.document.sections[code]]
+    now = shown_now(view, given.digest).as_json()
+    moved = show_now(form, {name: digest or "" for name, digest in now.items()}, MOVED)
+    problems = with_(moved, problems)
+    form.key.data = form.key.data or new_id()
+    stand = db.read(lambda session, _act: tally.answers(session, round_id).get(member_id), act)
+    page = render_template(
+        "signoffs/record.html", round=view, line=line, works=given.works, form=form, problems=problems,
+        takes=view.takes_acts(act.at), stands=stand, own=stand is not None and stand.recorded is None,
+    )  # fmt: skip
+    return page, 422 if problems or form.errors else 200
+
+
+@route(bp, "/heard/<heard_id>", Permission.heard_read)
+def heard_answer(heard_id: str) -> ResponseReturnValue:
+    """What was recorded for a company, with its evidence; staff confirms it or sends it back."""
+    return _heard_page(current_act(), heard_id, None, None)
+
+
+def _heard_page(
+    act: Act,
+    heard_id: str,
+    confirm: ConfirmForm | None,
+    back: SendBackForm | None,
+    problems: tuple[Problem, ...] = (),
+) -> ResponseReturnValue:
+    view = db.read(offline.get, act, heard_id=heard_id)
+    round_ = db.read(service.get_round, act, round_id=view.round_id)
+    sent = confirm or back
+    confirm = confirm or ConfirmForm(formdata=None).binds(heard_id, view.digest)
+    back = back or SendBackForm(formdata=None, prefix="back")
+    confirm.shown.data = back.shown.data = view.digest
+    page = render_template(
+        "signoffs/heard_answer.html", one=view, round=round_, confirm=confirm, back=back, sent=sent,
+        problems=problems, headings=headings(act, round_.revision_id), takes=round_.takes_acts(act.at),
+        mine=act.person_id == view.person_id,
+    )  # fmt: skip
+    return page, 422 if sent is not None else 200
+
+
+@route(bp, "/heard/<heard_id>/confirm", Permission.answer_confirm, methods=("POST",))
+def confirm_heard(heard_id: str) -> ResponseReturnValue:
+    """Confirm what a colleague recorded; the company is told."""
+    form = ConfirmForm()
+    shown = form.shown.data or ""
+    form.binds(heard_id, shown)
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            placed = db.run(offline.confirm, form.prove(), heard_id=heard_id, shown=shown)
+        except NotFound:
+            raise
+        except Refused as error:
+            problems = problems_of(error)
+        else:
+            sentence = say("The answer is placed, and the company is told. This is the receipt.")
+            return done(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
+    return _heard_page(current_act(), heard_id, form, None, problems)
+
+
+@route(bp, "/heard/<heard_id>/return", Permission.answer_record, methods=("POST",))
+def send_back(heard_id: str) -> ResponseReturnValue:
+    """Send back what was recorded; it counts for nothing."""
+    form = SendBackForm(prefix="back")
+    problems: tuple[Problem, ...] = ()
+    if form.validate_on_submit():
+        try:
+            view = db.run(
+                offline.send_back, current_act(), heard_id=heard_id, shown=form.shown.data or "",
+                reason=form.reason.data or "",
+            )  # fmt: skip
+        except NotFound:
+            raise
+        except Refused as error:
+            problems = problems_of(error)
+        else:
+            return done(
+                say("It is sent back and counts for nothing."), "signoffs.heard", round_id=view.round_id
+            )
+    return _heard_page(current_act(), heard_id, None, form, problems)
+
+
+@route(bp, "/heard/<heard_id>/files/<int:number>", Permission.heard_read)
+def heard_file(heard_id: str, number: int) -> ResponseReturnValue:
+    """What shows it, always as a download: what it is was found from its bytes, not from its name."""
+    found, data = db.read(
+        offline.evidence, current_act(), heard_id=heard_id, number=number,
+        files=current_app.extensions["rensho-house"].files,
+    )  # fmt: skip
+    return send_file(
+        io.BytesIO(data), mimetype="application/octet-stream", as_attachment=True,
+        download_name=found["name"], max_age=0,
+    )  # fmt: skip

@@ -1,0 +1,75 @@
+"""The receipt of an answer, as a page and as files."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from flask import Response, current_app, render_template
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Permission
+from portal.core.digest import canonical
+from portal.core.errors import NotFound
+from portal.core.i18n.messages import say
+from portal.signoffs import service
+from portal.signoffs.receipts.labels import FACTORS
+from portal.signoffs.views.base import bp
+from portal.web.access import current_act, language, route
+
+
+@route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)
+def receipt(signoff_id: str) -> ResponseReturnValue:
+    """The receipt of an act."""
+    act = current_act()
+    view = db.read(service.receipt, act, signoff_id=signoff_id)
+    round_ = db.read(service.get_round, act, round_id=view.signoff.round_id)
+    proof = db.read(service.proof_text, act, signoff_id=signoff_id)
+    return render_template("signoffs/receipt.html", receipt=view, round=round_, proof=proof, factors=FACTORS)
+
+
+@route(bp, "/signoffs/<signoff_id>/receipt.json", Permission.signoff_read)
+def receipt_json(signoff_id: str) -> ResponseReturnValue:
+    """The receipt as a file."""
+    view = db.read(service.receipt, current_act(), signoff_id=signoff_id)
+    return _file(canonical(view.document), "application/json", f"receipt-{signoff_id[-8:]}.json")
+
+
+@route(bp, "/signoffs/<signoff_id>/receipt.tlog-proof", Permission.signoff_read)
+def receipt_proof(signoff_id: str) -> ResponseReturnValue:
+    """The log proof of the act as a file."""
+    proof = db.read(service.proof_text, current_act(), signoff_id=signoff_id)
+    if proof is None:
+        raise NotFound(say("The log has not been signed over this entry yet. Try again in a few seconds."))
+    return _file(proof.encode(), "text/plain; charset=utf-8", f"receipt-{signoff_id[-8:]}.tlog-proof")
+
+
+@route(bp, "/signoffs/<signoff_id>/proof.json", Permission.signoff_read)
+def proof_json(signoff_id: str) -> ResponseReturnValue:
+    """Receipt, log proof and what opens the log entry, as one file that can be checked offline."""
+    found = canonical(_proved(signoff_id))
+    return _file(found, "application/json", f"receipt-{signoff_id[-8:]}.proof.json")
+
+
+@route(bp, "/signoffs/<signoff_id>/receipt.pdf", Permission.signoff_read)
+def receipt_paper(signoff_id: str) -> ResponseReturnValue:
+    """The same on paper, in the reader's language, with that file embedded."""
+    from portal.signoffs.receipts.pdf import receipt_pdf
+
+    found = receipt_pdf(_proved(signoff_id), language())
+    return _file(found, "application/pdf", f"receipt-{signoff_id[-8:]}.pdf")
+
+
+def _proved(signoff_id: str) -> Mapping[str, Any]:
+    vkey = current_app.extensions["rensho-log-key"].vkey
+    found = db.read(service.proof_document, current_act(), signoff_id=signoff_id, vkey=vkey)
+    if found is None:
+        raise NotFound(say("The log has not been signed over this entry yet. Try again in a few seconds."))
+    return found
+
+
+def _file(data: bytes, mimetype: str, name: str) -> Response:
+    response = Response(data, content_type=mimetype)
+    response.headers["Content-Disposition"] = f'attachment; filename="{name}"'
+    return response

@@ -1,0 +1,79 @@
+"""How an errand ends: once, in the transaction of what it did; and how that is told."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Act
+from portal.core.i18n.messages import Sentence, from_json, say
+from portal.core.state_machine import move
+from portal.identity import service as identity
+from portal.jobs import queue
+from portal.notifications import outbox
+from portal.tasks.dto import File
+from portal.tasks.models import ERRAND_MOVES, Errand, ErrandState
+
+TELL: Final = "errands.tell"
+"""The kind of job that writes to whoever asked."""
+LONG: Final = timedelta(seconds=10)
+"""What took longer is told by mail at once: nobody watches a page for longer."""
+GRACE: Final = timedelta(seconds=20)
+"""What took less is told by mail only if its end was not on the screen within this time."""
+
+
+def end(
+    session: Session, act: Act, row: Errand, state: ErrandState, said: Sentence, file: File | None = None
+) -> None:
+    """Bring the locked *row* to its end, and have that told."""
+    row.state = move(ERRAND_MOVES, row.state, state, say("The work"))
+    row.said, row.ended_at, row.progressed_at = said.as_json(), act.at, act.at
+    if file is not None:
+        row.file_digest, row.file_name, row.file_type, row.file_size = (
+            file.digest, file.name, file.mimetype, file.size,
+        )  # fmt: skip
+    if row.tells:
+        told_at = act.at if act.at - row.asked_at > LONG else act.at + GRACE
+        queue.add(session, TELL, f"{TELL}:{row.id}", {"errand_id": row.id}, told_at)
+    session.flush()
+
+
+def finish(session: Session, act: Act, *, key: str, said: Sentence) -> None:
+    """End the errands that follow a job (`service.follow`), in the transaction that ends it."""
+    rows = session.scalars(
+        sa.select(Errand).where(Errand.key == key, Errand.ended_at.is_(None)).with_for_update()
+    )
+    for row in rows:
+        if row.state is ErrandState.waiting:
+            row.state = move(ERRAND_MOVES, row.state, ErrandState.running, say("The work"))
+        end(session, act, row, ErrandState.done, said)
+
+
+def tell(session: Session, act: Act, *, errand_id: str) -> None:
+    """Write to whoever asked, unless the end of something short was on the screen meanwhile."""
+    row = session.get(Errand, errand_id)
+    if row is None or row.ended_at is None:
+        return
+    if row.seen_at is not None and row.ended_at - row.asked_at <= LONG:
+        return
+    person = identity.people(session, [row.person_id]).get(row.person_id)
+    if person is None or person.disabled:
+        return
+    outbox.add(
+        session,
+        act,
+        key=f"errands/ended:{row.id}",
+        to=person.email,
+        language=person.language,
+        template="errands/ended",
+        context={
+            "errand_id": row.id,
+            "title": from_json(row.title).render(person.language),
+            "said": from_json(row.said).render(person.language) if row.said else "",
+            "is_done": row.state is ErrandState.done,
+            "has_file": row.file_digest is not None,
+        },
+    )

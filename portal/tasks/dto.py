@@ -1,0 +1,137 @@
+"""What others get to see of errands: frozen values, never rows."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import StrEnum
+from fractions import Fraction
+from typing import Any, Final
+
+from portal.core.i18n.messages import Sentence, from_json
+from portal.tasks import progress
+from portal.tasks.models import Errand, ErrandState
+
+QUIET: Final = timedelta(seconds=90)
+"""A running errand that gave no word for so long has lost its worker; another takes it up."""
+
+
+class Unit(StrEnum):
+    """What the counts of a step count."""
+
+    rows = "rows"
+    files = "files"
+    editions = "editions"
+
+
+@dataclass(frozen=True)
+class Step:
+    """One step of an errand; ``weight`` is about how long it takes beside the others."""
+
+    words: Sentence
+    weight: int = 1
+    unit: Unit | None = None
+
+    def as_json(self) -> list[Any]:
+        return [self.words.as_json(), self.weight, self.unit.value if self.unit else None]
+
+
+@dataclass(frozen=True)
+class Onward:
+    """Where an errand leads once it is done: a path of the portal, and the words of the button."""
+
+    path: str
+    label: Sentence
+
+
+@dataclass(frozen=True)
+class File:
+    """A file that an errand made: its digest among the passing files, ``size`` in bytes."""
+
+    digest: str
+    name: str
+    mimetype: str
+    size: int
+
+
+@dataclass(frozen=True)
+class ErrandView:
+    """An errand. Times are UTC; ``step`` from 0, ``done`` of ``total`` (None: not known) within it."""
+
+    id: str
+    kind: str
+    state: ErrandState
+    title: Sentence
+    steps: tuple[Step, ...]
+    step: int
+    done: int
+    total: int | None
+    asked_at: datetime
+    begun_at: datetime | None
+    progressed_at: datetime | None
+    ended_at: datetime | None
+    seen_at: datetime | None
+    said: Sentence | None
+    onward: Onward | None
+    file: File | None
+    made_a_file: bool
+    """Also once its time is over, and ``file`` is None."""
+    can_cancel: bool
+    tells: bool
+    payload: Mapping[str, Any]
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it waits or runs."""
+        return self.ended_at is None
+
+    @property
+    def share(self) -> Fraction:
+        """How much of the whole is done, 0 … 1."""
+        if self.state is ErrandState.done:
+            return Fraction(1)
+        return progress.share([one.weight for one in self.steps], self.step, self.done, self.total)
+
+    @property
+    def percent(self) -> int:
+        """The share in hundredths, rounded down: 100 only when it is all done."""
+        return int(self.share * 100)
+
+    @property
+    def current(self) -> Step | None:
+        """The step it is at, while it runs."""
+        running = self.state is ErrandState.running and self.step < len(self.steps)
+        return self.steps[self.step] if running else None
+
+    @property
+    def left(self) -> Sentence | None:
+        """The time left in words, by its rate until it last gave word; None where that cannot be known."""
+        if self.state is not ErrandState.running or self.begun_at is None or self.progressed_at is None:
+            return None
+        return progress.words(progress.time_left(self.share, self.progressed_at - self.begun_at))
+
+    def is_quiet(self, now: datetime) -> bool:
+        """Whether its worker seems to be gone."""
+        return (
+            self.state is ErrandState.running
+            and self.progressed_at is not None
+            and now - self.progressed_at > QUIET
+        )
+
+
+def view_of(row: Errand) -> ErrandView:
+    """The row as others see it."""
+    onward = row.onward and Onward(row.onward["path"], from_json(row.onward["label"]))
+    file = None
+    if row.file_digest is not None:
+        file = File(row.file_digest, row.file_name or "file", row.file_type or "", row.file_size or 0)
+    return ErrandView(
+        id=row.id, kind=row.kind, state=row.state, title=from_json(row.title),
+        steps=tuple(Step(from_json(w), n, Unit(unit) if unit else None) for w, n, unit in row.steps),
+        step=row.step, done=row.done, total=row.total, asked_at=row.asked_at, begun_at=row.begun_at,
+        progressed_at=row.progressed_at, ended_at=row.ended_at, seen_at=row.seen_at,
+        said=from_json(row.said) if row.said else None, onward=onward or None, file=file,
+        made_a_file=row.file_name is not None, can_cancel=row.can_cancel, tells=row.tells,
+        payload=row.payload,
+    )  # fmt: skip

@@ -1,0 +1,1 @@
+"""Tables, charts, shortcuts, style guide."""

@@ -1,0 +1,185 @@
+"""The living page of all components: every macro of templates/components.html, with invented content.
+
+Shown in the demonstration only; a test holds that it shows every macro, and that pages have no classes
+besides those it shows.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any
+
+from flask import Blueprint, current_app, render_template
+from flask.typing import ResponseReturnValue
+from flask_babel import gettext
+from flask_babel import lazy_gettext as _l
+from markupsafe import Markup
+from wtforms import (
+    BooleanField,
+    FileField,
+    HiddenField,
+    PasswordField,
+    RadioField,
+    SelectField,
+    SelectMultipleField,
+    StringField,
+    TextAreaField,
+)
+from wtforms.widgets import CheckboxInput, ListWidget
+
+from portal.config import Settings
+from portal.core import normalization
+from portal.core.actor import Permission
+from portal.core.errors import NotFound
+from portal.core.i18n.messages import Sentence, say, say_n
+from portal.lib.charts import bars
+from portal.lib.charts.shapes import Said
+from portal.web.access import Form, public
+from portal.web.components.charts import Shown, drawings, table
+from portal.web.components.table_view import listing
+from portal.web.components.tables import Choice, Column, Slice, Spec
+
+bp = Blueprint("styleguide", __name__)
+
+
+class SampleForm(Form):
+    """A field of every kind."""
+
+    name = StringField(_l("Name"))
+    wrong = StringField(_l("Category"))
+    text = TextAreaField(_l("Summary"))
+    one = SelectField(_l("Country"), choices=[("JP", _l("Japan")), ("FR", _l("France"))])
+    some = SelectMultipleField(
+        _l("Members"),
+        choices=[("a", "髙橋映像株式会社"), ("b", "Studio Éclair d'Étoile SAS")],
+        option_widget=CheckboxInput(),
+        widget=ListWidget(prefix_label=False),
+    )
+    which = RadioField(_l("Decision"), choices=[("yes", _l("Approve")), ("no", _l("Decline"))])
+    decision = RadioField(
+        _l("Decision"), choices=[("approve", _l("Approve")), ("abstain", _l("Abstain"))], default="approve"
+    )
+    agreed = BooleanField(_l("We approve the text."))
+    file = FileField(_l("File"))
+    password = PasswordField(_l("Your password"), render_kw={"autocomplete": "current-password"})
+    code = StringField(_l("Code from your authenticator app"))
+    passkey = HiddenField(_l("Passkey"))
+    next = HiddenField()
+    kept = HiddenField()
+    asks_proof = True
+    ways = frozenset({"passkey", "totp", "password"})
+    permission = Permission.factor_change
+    about = ""
+    typed = ()
+    leads_to_a_factor = False
+    sign_in_again = None
+
+
+_LISTED = Spec(
+    columns=(Column("name", _l("Name")), Column("works", _l("Works"), numeric=True, falls=True)),
+    sort="name",
+    choices=(Choice("country", _l("Country"), (("JP", _l("Japan")), ("FR", _l("France")))),),
+    text=_l("Search names and readings"),
+)
+
+
+@dataclass(frozen=True)
+class _Piece:
+    text: str
+    change: str = ""
+    emphasis: bool = False
+
+
+def _redline() -> list[Any]:
+    """Lines of a draft as they changed; the last one stood elsewhere."""
+    first = [_Piece("Use of our members' "), _Piece("works", "removed"), _Piece("characters", "added")]
+    second = [_Piece("Please answer "), _Piece("by 18 December 2026", "added"), _Piece(".")]
+    return [
+        SimpleNamespace(kind="subject", shown=first),
+        SimpleNamespace(kind="paragraph", shown=second),
+        SimpleNamespace(
+            kind="paragraph",
+            shown=[_Piece("We are ready to talk "), _Piece("at any time", emphasis=True), _Piece(".")],
+            told=gettext("Moved here; it was demand %(n)s.", n=2),
+        ),
+    ]
+
+
+def _letter() -> dict[str, Any]:
+    """A section of a letter with what a paragraph may hold."""
+    text = "We write for *all* our members.^[They are named on the last page.]"
+    demand = {"kind": "demand", "number": 1, "text": "Answer this letter.^[In writing.]", "deadline": None}
+    blocks = [{"kind": "paragraph", "text": text}, demand]
+    return {
+        "subject": {"en": "Use of our members' works"},
+        "sections": {"en": [{"heading": "Who we are", "blocks": blocks}]},
+    }
+
+
+def _picture() -> Shown:
+    """A chart with the table behind it."""
+    names = [gettext("approve"), gettext("other answers"), gettext("no answer yet")]
+    stacks = [bars.Stack("animation", (9, 1, 4)), bars.Stack("publishing", (3, 0, 2))]
+    title = gettext("Participation by category")
+    said = Said("sample", title, "; ".join(f"{one.label} {one.total}" for one in stacks))
+    return Shown(
+        "sample",
+        title,
+        drawings(lambda width: bars.stacked(stacks, said=said, names=names, width=width)),
+        table([gettext("Category"), *names], [(one.label, *one.parts) for one in stacks]),
+        "",
+    )
+
+
+def _line(waiting: Any, now: datetime) -> Any:
+    """A campaign as staff see it on their first page."""
+    campaign = SimpleNamespace(
+        id="0", stage="letter", title={"en": "Fable Video 2", "ja": "「Fable Video 2」の件"},
+        addressee={"names": {"en": "Example Motion Labs, Inc."}},
+    )  # fmt: skip
+    condition = SimpleNamespace(have=23, need=24, sentence=say("Members that have approved"))
+    board = SimpleNamespace(
+        campaign=campaign, issue=None, round=SimpleNamespace(state="open", deadline=now + timedelta(days=8)),
+        verdict=SimpleNamespace(conditions=[condition]),
+    )  # fmt: skip
+    late = SimpleNamespace(**{**waiting.__dict__, "overdue": True})
+    return SimpleNamespace(board=board, next=waiting, beside=[late])
+
+
+def _errand(steps: list[Sentence]) -> Any:
+    """Work in the background, in its second step."""
+    made = [SimpleNamespace(words=words, unit="rows") for words in steps]
+    return SimpleNamespace(
+        id="0", title=say("Read “%(name)s”", name="works.xlsx"), state=SimpleNamespace(value="running"),
+        is_open=True, steps=made, step=1, current=made[1], done=12_000, total=20_000, percent=44,
+        left=say("less than a minute"), is_quiet=lambda _now: True,
+        said=say_n("%(n)s row is left out.", "%(n)s rows are left out.", 3),
+    )  # fmt: skip
+
+
+@public(bp, "/styleguide")
+def styleguide() -> ResponseReturnValue:
+    """All components."""
+    settings: Settings = current_app.extensions["rensho-settings"]
+    if not settings.demo:
+        raise NotFound
+    now = datetime.now(UTC)
+    form = SampleForm(formdata=None, one="JP", which="yes", agreed=True, some=["a"])
+    form.wrong.errors = [_l("This field is required.")]
+    waiting = SimpleNamespace(
+        sentence=say("Open the vote on the latest revision."), label=say("Open the vote"),
+        endpoint="desk.home", values={}, permission=Permission.desk_open.value,
+    )  # fmt: skip
+    names = {"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}
+    return render_template(
+        "styleguide.html", lines=[_line(waiting, now)], form=form, now=now, later=now + timedelta(days=8),
+        day=date(2026, 11, 26), listing=listing(_LISTED).of(Slice((), 2, 3, 101)),
+        words=normalization.asked("takahashi"), names=names, picture=_picture(),
+        redline=_redline(), letter=_letter(),
+        waiting=waiting,
+        errand=_errand([say("Read the file"), say("Check every row"), say("Keep the rows for the preview")]),
+        square=Markup('<svg width="66" height="66"><path d="M9 9h21v21h-21z"/></svg>'),
+        title={"en": "General Counsel", "ja": "法務部長"}, digest="sha256:" + "3f9a" * 16,
+    )  # fmt: skip

@@ -1,0 +1,1 @@
+"""Template environment and filters."""

@@ -1,0 +1,1 @@
+"""Works that several members list."""

@@ -1,0 +1,1 @@
+"""One work: columns, cells, identifiers; no I/O."""

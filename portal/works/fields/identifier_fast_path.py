@@ -1,0 +1,266 @@
+"""Identifiers in their usual written forms, read quickly: a file of 100,000 rows has as many numbers. Pure.
+
+What is valid is decided in `portal.works.fields.identifiers`, mostly by python-stdnum. For texts of plain form the
+same is said here in a few microseconds, and nothing of any other text; a test compares the two.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
+from operator import mul
+from string import ascii_uppercase
+from typing import Any, Final
+
+from stdnum import isbn, isrc, numdb
+from stdnum.exceptions import InvalidChecksum
+
+Found = tuple[str, bool]
+"""The number in its usual written form, and whether a check character agreed."""
+
+
+def read(scheme: str, text: str) -> Found | None:
+    """*text* as a number of *scheme*; None if it is not plainly written, which says nothing about it.
+
+    Raises `InvalidChecksum` if the form is right and the check character does not agree.
+    """
+    reader = _READERS.get(scheme)
+    if reader is None or len(text) > _LONGEST or not text.isascii():
+        return None
+    return reader(text)
+
+
+_LONGEST: Final = 40
+
+
+def _bare(text: str) -> str:
+    return text.replace("-", "").replace(" ", "").upper()
+
+
+# --- check characters -----------------------------------------------------------------------------
+
+
+def _sum(weights: Iterable[int], modulus: int, rest: int = 0) -> Callable[[str], None]:
+    """Demands that the digits, each times its weight, leave *rest*. X is ten."""
+    weights = tuple(weights)
+    wanted = (rest + ord("0") * sum(weights)) % modulus
+
+    def demand(digits: str) -> None:
+        # In ASCII ":" follows "9", so it counts ten.
+        if sum(map(mul, weights, digits.replace("X", ":").encode())) % modulus != wanted:
+            raise InvalidChecksum
+
+    return demand
+
+
+_ean = _sum((3, 1) * 7, 10)
+_isbn10 = _sum(range(10, 0, -1), 11)
+_issn8 = _sum(range(8, 0, -1), 11)
+_iswc10 = _sum((*range(1, 10), 1), 10, rest=-1)
+_mod_11_2 = _sum((pow(2, place, 11) for place in range(15, -1, -1)), 11, rest=1)
+
+State = list[Any]
+"""A state of ISO 7064 Mod 37,36: by the code of the next character, the state after it."""
+
+
+def _states() -> list[State]:
+    states: list[State] = [[None] * 128 for _ in range(36)]
+    for number, state in enumerate(states):
+        for value, char in enumerate("0123456789" + ascii_uppercase):
+            state[ord(char)] = states[((number or 36) * 2 % 37 + value) % 36]
+    return states
+
+
+_STATES: Final = _states()
+
+
+def _after(text: str, state: State = _STATES[18]) -> State:
+    for code in text.encode():
+        state = state[code]
+    return state
+
+
+def _mod_37_36(state: State) -> None:
+    if state is not _STATES[1]:
+        raise InvalidChecksum
+
+
+# --- the schemes ----------------------------------------------------------------------------------
+
+
+def _digits(text: str, length: int) -> bool:
+    """Whether these are *length* digits, of which the last may be an X."""
+    return len(text) == length and (text.isdecimal() or (text[-1] == "X" and text[:-1].isdecimal()))
+
+
+def _isbn(text: str) -> Found | None:
+    bare = _bare(text)
+    if _digits(bare, 10):
+        _isbn10(bare)
+        bare = f"978{bare[:9]}"
+        bare += str(-sum(map(mul, (1, 3) * 6, map(int, bare))) % 10)
+    elif len(bare) == 13 and bare.isdecimal() and bare.startswith(("978", "979")):
+        _ean("0" + bare)
+    else:
+        return None
+    edges, ends = _isbn_parts()
+    end = ends[bisect_right(edges, bare[:12]) - 1]
+    if end is None:
+        return isbn.format(bare), True
+    group, registrant = end
+    return f"{bare[:3]}-{bare[3:group]}-{bare[group:registrant]}-{bare[registrant:12]}-{bare[12]}", True
+
+
+@cache
+def _isbn_parts() -> tuple[list[str], list[tuple[int, int] | None]]:
+    """From which number on (without its check digit) the group and the registrant end where.
+
+    python-stdnum has the ranges of the International ISBN Agency; it is asked once for each of their edges,
+    for between two edges nothing changes. None: no such group or registrant.
+    """
+    edges = sorted({"0" * 12, *_edges("", numdb.get("isbn").prefixes)})
+    ends: list[tuple[int, int] | None] = []
+    for edge in edges:
+        prefix, group, registrant, item, _ = isbn.split(edge + "0")
+        whole = prefix and group and registrant and item
+        ends.append((3 + len(group), 3 + len(group) + len(registrant)) if whole else None)
+    return edges, ends
+
+
+def _edges(before: str, ranges: Iterable[tuple[int, str, str, Mapping[str, str], Any]]) -> Iterator[str]:
+    for _, low, high, _, within in ranges:
+        yield (before + low).ljust(12, "0")
+        yield str(int((before + high).ljust(12, "9")) + 1)
+        yield from _edges(before + low, within)
+
+
+def _issn(text: str) -> Found | None:
+    bare = _bare(text)
+    if not _digits(bare, 8):
+        return None
+    _issn8(bare)
+    return f"{bare[:4]}-{bare[4:]}", True
+
+
+def _isni(text: str) -> Found | None:
+    bare = _bare(text)
+    if not _digits(bare, 16):
+        return None
+    _mod_11_2(bare)
+    return f"{bare[:4]} {bare[4:8]} {bare[8:12]} {bare[12:]}", True
+
+
+def _gtin(text: str) -> Found | None:
+    bare = _bare(text)
+    if len(bare) not in {8, 12, 13, 14} or not bare.isdecimal():
+        return None
+    _ean(bare.zfill(14))
+    return bare, True
+
+
+_ISMN_REGISTRANT: Final = dict(zip("0123456789", (3, 4, 4, 4, 5, 5, 5, 6, 6, 7), strict=True))
+"""How many digits the publisher has, by the first of them (ISO 10957)."""
+
+
+def _ismn(text: str) -> Found | None:
+    bare = _bare(text)
+    if len(bare) != 13 or not bare.isdecimal() or not bare.startswith("9790"):
+        return None
+    _ean("0" + bare)
+    end = 4 + _ISMN_REGISTRANT[bare[4]]
+    return f"979-0-{bare[4:end]}-{bare[end:12]}-{bare[12]}", True
+
+
+_ISWC: Final = re.compile(r"T-?([0-9]{3})[.-]?([0-9]{3})[.-]?([0-9]{3})-?([0-9])").fullmatch
+
+
+def _iswc(text: str) -> Found | None:
+    found = _ISWC(text)
+    if found is None:
+        return None
+    one, two, three, last = found.groups()
+    _iswc10(one + two + three + last)
+    return f"T-{one}.{two}.{three}-{last}", True
+
+
+_EIDR: Final = re.compile(r"[0-9A-F]{20}[0-9A-Z]").fullmatch
+
+
+def _eidr(text: str) -> Found | None:
+    bare = _bare(text.removeprefix("10.5240/"))
+    if not _EIDR(bare):
+        return None
+    _mod_37_36(_after(bare))
+    return f"10.5240/{bare[:4]}-{bare[4:8]}-{bare[8:12]}-{bare[12:16]}-{bare[16:20]}-{bare[20]}", True
+
+
+_ISAN: Final = re.compile(r"[0-9A-F]{16}(?:[0-9A-F]{8}|[0-9A-Z](?:[0-9A-F]{8}[0-9A-Z])?)?").fullmatch
+
+
+def _isan(text: str) -> Found | None:
+    """Of a number with a version the second check character covers all but the first."""
+    bare = _bare(text)
+    if not _ISAN(bare):
+        return None
+    work = f"{bare[:4]}-{bare[4:8]}-{bare[8:12]}-{bare[12:16]}"
+    if len(bare) == 16:
+        return work, False
+    if len(bare) == 24:
+        return f"{work}-{bare[16:20]}-{bare[20:]}", False
+    state = _after(bare[:16])
+    _mod_37_36(state[ord(bare[16])])
+    if len(bare) == 17:
+        return f"{work}-{bare[16]}", True
+    _mod_37_36(_after(bare[17:], state))
+    return f"{work}-{bare[16]}-{bare[17:21]}-{bare[21:25]}-{bare[25]}", True
+
+
+_GRID: Final = re.compile(r"A1[0-9A-Z]{16}").fullmatch
+
+
+def _grid(text: str) -> Found | None:
+    bare = _bare(text)
+    if not _GRID(bare):
+        return None
+    _mod_37_36(_after(bare))
+    return f"A1-{bare[2:7]}-{bare[7:17]}-{bare[17]}", True
+
+
+# One that begins with ISRC may be Icelandic or have its name in front: that is not plain.
+_ISRC: Final = re.compile(r"(?!ISRC)([A-Z]{2})([0-9A-Z]{3})([0-9]{2})([0-9]{5})").fullmatch
+
+
+def _isrc(text: str) -> Found | None:
+    found = _ISRC(_bare(text))
+    return ("-".join(found.groups()), False) if found and _is_country(found[1]) else None
+
+
+@cache
+def _is_country(code: str) -> bool:
+    """Whether python-stdnum knows the first two letters of an ISRC."""
+    return isrc.is_valid(f"{code}A000000000")
+
+
+_JASRAC: Final = re.compile(r"[0-9][0-9A-Z][0-9]{6}").fullmatch
+
+
+def _jasrac(text: str) -> Found | None:
+    bare = _bare(text)
+    return (f"{bare[:3]}-{bare[3:7]}-{bare[7]}", False) if _JASRAC(bare) else None
+
+
+_READERS: Final[Mapping[str, Callable[[str], Found | None]]] = {
+    "isan": _isan,
+    "eidr": _eidr,
+    "isbn": _isbn,
+    "issn": _issn,
+    "ismn": _ismn,
+    "iswc": _iswc,
+    "isrc": _isrc,
+    "grid": _grid,
+    "isni": _isni,
+    "gtin": _gtin,
+    "jasrac": _jasrac,
+}

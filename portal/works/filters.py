@@ -1,0 +1,112 @@
+"""Lists of works, and of the members' lists, as pages show them: columns and filters. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from portal.core import normalization
+from portal.core.i18n.messages import Sentence, say
+from portal.members.names import OrderRule, ordered
+from portal.web.components.tables import Choice, Column, Slice, Spec, Wanted, arranged
+from portal.works.dto import SubmissionView
+from portal.works.fields.work import KIND_WORDS
+from portal.works.models import ListState
+
+STATE_WORDS: Final[Mapping[ListState, tuple[Sentence, str]]] = {
+    ListState.draft: (say("Draft"), "plain"),
+    ListState.submitted: (say("Submitted"), "info"),
+    ListState.accepted: (say("Accepted"), "good"),
+    ListState.returned: (say("Returned"), "bad"),
+}
+_FAR: Final = {state: number for number, state in enumerate(ListState)}
+
+WORKS: Final = Spec(
+    columns=(
+        Column("number", say("No."), numeric=True),
+        Column("title", say("Title of the work")),
+        Column("kind", say("Kind")),
+        Column("year", say("Year"), numeric=True, falls=True),
+        Column("identifiers", say("Identifiers"), sorts=False),
+        Column("consent", say("May be listed"), sorts=False),
+    ),
+    sort="number",
+    choices=(Choice("kind", say("Kind"), tuple((kind.value, word) for kind, word in KIND_WORDS.items())),),
+    text=say("Search titles, readings and codes"),
+)
+REMARKED: Final = replace(
+    WORKS, choices=(*WORKS.choices, Choice("remarks", say("Remarks"), (("with", say("With remarks")),)))
+)
+"""The same where some of the works have remarks."""
+LISTS: Final = Spec(
+    columns=(
+        Column("name", say("Member")),
+        Column("state", say("State")),
+        Column("works", say("Works"), numeric=True, falls=True),
+        Column("submitted", say("Submitted at"), falls=True),
+    ),
+    sort="name",
+    choices=(
+        Choice(
+            "state",
+            say("State"),
+            (
+                ("none", say("Nothing submitted")),
+                *(
+                    (state.value, word)
+                    for state, (word, _tone) in STATE_WORDS.items()
+                    if state is not ListState.draft
+                ),
+            ),
+        ),
+    ),
+    text=say("Search names and readings"),
+)
+
+
+@dataclass(frozen=True)
+class MemberList:
+    """A member that takes part, and what it has submitted."""
+
+    member_id: str
+    names: Mapping[str, str]
+    reading: str
+    category: str
+    kind: str
+    submission: SubmissionView | None
+
+    @property
+    def state(self) -> str:
+        """``none``, or how far the submission is."""
+        return self.submission.state.value if self.submission else "none"
+
+
+def asked(wanted: Wanted) -> dict[str, Any]:
+    """What the queries of works take."""
+    return {
+        "search": wanted.text, "kind": wanted.of("kind"), "sort": wanted.sort,
+        "descending": wanted.descending, "page": wanted.page,
+    }  # fmt: skip
+
+
+def shown(wanted: Wanted, lists: Sequence[MemberList], language: str) -> Slice[MemberList]:
+    """The page of members' lists that is asked for; names as a reader of *language* expects."""
+    words = normalization.asked(wanted.text) or ((),)
+    found = [
+        one
+        for one in ordered(lists, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
+        if wanted.of("state") in {"", one.state}
+        and (
+            not wanted.text
+            or normalization.contains(normalization.kept((*one.names.values(), one.reading)), words)
+        )
+    ]
+    place = {one.member_id: number for number, one in enumerate(found)}
+    keys: dict[str, Callable[[MemberList], Any]] = {
+        "name": lambda one: place[one.member_id],
+        "state": lambda one: _FAR[one.submission.state] if one.submission else -1,
+        "works": lambda one: one.submission.count if one.submission else None,
+        "submitted": lambda one: one.submission.submitted_at if one.submission else None,
+    }
+    return arranged(LISTS, wanted, found, keys)

@@ -1,0 +1,1 @@
+"""The draft list: edit, upload, undo, deduplicate."""

@@ -1,0 +1,111 @@
+"""Works of a draft with a Japanese title and no reading: looked for, and given one. Use cases."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Act, Permission, require
+from portal.core.errors import Invalid, Problem
+from portal.core.i18n.messages import say
+from portal.works.fields import cell_parsers, readings
+from portal.works.fields.columns import Column
+from portal.works.fields.validation import Works
+from portal.works.lists import service as lists
+from portal.works.lists import undo
+from portal.works.models import Work
+from portal.works.repository import put, row_of
+
+PAGE: Final = 50
+
+
+@dataclass(frozen=True)
+class Unread:
+    """A work whose reading is missing: its number, its Japanese title, and a suggestion (or nothing)."""
+
+    number: int
+    title: str
+    suggestion: str
+
+
+@dataclass(frozen=True)
+class UnreadPage:
+    """At most 50 of them, and the number after which the next ones are to be looked for; None: no more."""
+
+    works: tuple[Unread, ...]
+    following: int | None
+
+
+def without_reading(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, after: int = 0
+) -> UnreadPage:
+    """The next works of the member's own draft, behind number *after*, whose reading is missing."""
+    lists.require_own(session, act, Permission.works_edit, campaign_id, member_id)
+    found = lists.find_list(session, campaign_id, member_id)
+    if found is None:
+        return UnreadPage((), None)
+    query = sa.select(Work.number, Work.title, Work.title_ja).where(
+        Work.list_id == found.id,
+        Work.number > after,
+        Work.reading == "",
+        (Work.title + Work.title_ja).regexp_match(readings.LETTER.pattern),
+    )
+    works = session.execute(query.order_by(Work.number).limit(PAGE + 1)).all()
+    shown = tuple(_unread(*one) for one in works[:PAGE])
+    return UnreadPage(shown, shown[-1].number if len(works) > PAGE else None)
+
+
+def _unread(number: int, title: str, title_ja: str) -> Unread:
+    japanese = title if readings.is_japanese(title) else title_ja
+    return Unread(number, japanese, readings.suggest(japanese))
+
+
+def give_readings(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    given: Mapping[int, str],
+    shown: int,
+) -> int:
+    """Give works their readings, by number; how many were given one.
+
+    Only where there is none: what somebody typed stays. Empty texts are left out. *shown* and errors as for
+    `lists.save_row`; a problem's place is the work's number. One `lists.undo_last` takes all of them back.
+    """
+    require(act, Permission.works_edit, member_id=member_id)
+    texts = _checked(given)
+    row = lists.open_list(session, act, campaign_id, member_id, shown=shown)
+    chosen = sa.and_(Work.list_id == row.id, Work.number.in_(texts), Work.reading == "")
+    works = session.scalars(sa.select(Work).where(chosen).order_by(Work.number)).all()
+    if not works:
+        return 0
+    numbers = [work.number for work in works]
+    changed = Works.of(replace(row_of(work), reading=texts[work.number]) for work in works)
+    undo.remember(session, act, row, taken=Work.number.in_(numbers), added_from=None)
+    session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
+    put(session, Work.__table__, {"list_id": row.id}, changed, more={"number": numbers})
+    lists.touch(row, act)
+    log.append(session, act, "works:readings:given", row.id, {"rows": len(numbers), "version": row.version})
+    return len(numbers)
+
+
+def _checked(given: Mapping[int, str]) -> dict[int, str]:
+    texts: dict[int, str] = {}
+    problems: list[Problem] = []
+    for number, text in given.items():
+        try:
+            texts[number] = cell_parsers.text(Column.reading, text)
+        except cell_parsers.Wrong as error:
+            problems.append(Problem(str(number), error.sentence))
+    if not problems and not any(texts.values()):
+        problems.append(Problem("", say("Give at least one reading.")))
+    if problems:
+        raise Invalid(problems)
+    return {number: text for number, text in texts.items() if text}

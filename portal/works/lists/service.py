@@ -1,0 +1,435 @@
+"""A member's draft list: its rows, all at once or one by one. Use cases. Files are in `uploads`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.campaigns import service as campaigns
+from portal.core import normalization
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
+from portal.core.i18n.messages import say
+from portal.core.state_machine import move
+from portal.works import remarks
+from portal.works.dto import ListView, NumberedRow, RowsPage, SubmissionView, UploadView
+from portal.works.fields.columns import Column
+from portal.works.fields.validation import Works, row_from_cells
+from portal.works.fields.work import Listing, WorkRow
+from portal.works.formats.spreadsheet import MAX_ROWS
+from portal.works.lists import undo
+from portal.works.models import (
+    LIST_MOVES,
+    ListState,
+    Submission,
+    SubmittedText,
+    SubmittedWork,
+    Upload,
+    Work,
+    WorksList,
+    WorkToMend,
+)
+from portal.works.repository import put, raw, row_of, works_of
+
+PAGE: Final = 50
+DEFAULT_CONSENT: Final = Listing.addressee
+"""Until the member says otherwise: the addressee must learn what the letter is about, nobody else."""
+
+
+# --- the list -------------------------------------------------------------------------------------
+
+
+def works_list(session: Session, act: Act, *, campaign_id: str, member_id: str) -> ListView:
+    """A member's list, for that member and for staff; `NotFound` for everybody else."""
+    _require_reader(session, act, campaign_id, member_id)
+    return _list_view(session, campaign_id, member_id, for_staff=act.is_staff)
+
+
+@db.once
+def _list_view(session: Session, campaign_id: str, member_id: str, *, for_staff: bool) -> ListView:
+    row = find_list(session, campaign_id, member_id)
+    submission = latest_submission(session, campaign_id, member_id)
+    if row is None:
+        return ListView(
+            campaign_id,
+            member_id,
+            ListState.draft,
+            0,
+            0,
+            DEFAULT_CONSENT,
+            None,
+            None,
+            None,
+            submission,
+            False,
+            0,
+        )
+    upload = session.get(Upload, row.id)
+    # A draft is its member's own until it is submitted.
+    own = not for_staff or row.state is not ListState.draft
+    return ListView(
+        campaign_id,
+        member_id,
+        row.state,
+        row.version,
+        count_rows(session, row.id) if own else 0,
+        row.consent,
+        row.reason,
+        row.changed_at,
+        upload_view(upload) if upload is not None and not for_staff else None,
+        submission,
+        not for_staff and undo.is_possible(session, row),
+        0 if for_staff else count_to_mend(session, row.id),
+    )
+
+
+def rows(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    search: str = "",
+    kind: str = "",
+    sort: str = "number",
+    descending: bool = False,
+    page: int = 1,
+    only: Collection[int] | None = None,
+) -> RowsPage:
+    """A page of 50 rows of the member's own draft; *search* finds parts of titles, readings and codes.
+
+    *sort* is ``number``, ``title`` (by reading where there is one), ``kind`` or ``year``; *only*: the numbers
+    of the rows that count (None: all).
+    """
+    require_own(session, act, Permission.works_read, campaign_id, member_id)
+    chosen = None if only is None else tuple(only)
+    return _rows(
+        session, campaign_id, member_id, search=search, kind=kind, sort=sort, descending=descending,
+        page=page, only=chosen,
+    )  # fmt: skip
+
+
+@db.once
+def _rows(
+    session: Session,
+    campaign_id: str,
+    member_id: str,
+    *,
+    search: str,
+    kind: str,
+    sort: str,
+    descending: bool,
+    page: int,
+    only: tuple[int, ...] | None,
+) -> RowsPage:
+    row = find_list(session, campaign_id, member_id)
+    if row is None:
+        return RowsPage((), 1, 1, 0)
+    where = [Work.list_id == row.id]
+    if search.strip():
+        where.append(db.holds(Work.search, normalization.asked(search) or ((),)))
+    if kind:
+        where.append(Work.kind == kind)
+    if only is not None:
+        where.append(Work.number.in_(only))
+    keyed = [*where, in_their_order(Work)]
+    found = session.scalar(sa.select(sa.func.count()).select_from(Work).where(*keyed)) or 0
+    pages = max(1, -(-found // PAGE))
+    page = min(max(1, page), pages)
+    order = work_order(Work, Work.sorted_by, sort, descending=descending)
+    # First the numbers, which an index has in order or which are soon sorted; then fifty whole rows.
+    query = sa.select(Work.number).where(*(where if sort == "title" else keyed)).order_by(*order)
+    numbers = session.scalars(query.limit(PAGE).offset((page - 1) * PAGE)).all()
+    chosen = session.scalars(sa.select(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
+    return RowsPage(in_order(numbers, chosen), page, pages, found)
+
+
+def in_their_order(table: type[Work | SubmittedWork | SubmittedText]) -> sa.ColumnElement[bool]:
+    """A condition that all rows meet, for looking through one list by its key (for this room).
+
+    Without it SQLite takes the index that is sorted by title as readily, and fetches each row from elsewhere.
+    """
+    return table.number > 0
+
+
+def in_order(numbers: Sequence[int], works: Iterable[Any]) -> tuple[NumberedRow, ...]:
+    """Stored works in the order of *numbers* (for this room)."""
+    rows = {one.number: row_of(one) for one in works}
+    return tuple(NumberedRow(number, rows[number]) for number in numbers if number in rows)
+
+
+def get_row(session: Session, act: Act, *, campaign_id: str, member_id: str, number: int) -> NumberedRow:
+    """One row of the member's own draft. Raises `NotFound`."""
+    require_own(session, act, Permission.works_read, campaign_id, member_id)
+    row = find_list(session, campaign_id, member_id)
+    work = session.get(Work, (row.id, number)) if row is not None else None
+    if work is None:
+        raise NotFound
+    return NumberedRow(number, row_of(work))
+
+
+def all_rows(session: Session, act: Act, *, campaign_id: str, member_id: str) -> Works:
+    """Every row of the member's own draft, in order (for exports)."""
+    require_own(session, act, Permission.works_read, campaign_id, member_id)
+    row = find_list(session, campaign_id, member_id)
+    return Works.of(()) if row is None else draft(session, row.id)[1]
+
+
+def draft(session: Session, list_id: str) -> tuple[Sequence[int], Works]:
+    """The works of a list in order, and their numbers (for this room)."""
+    query = sa.select(Work.number, *raw(Work)).where(Work.list_id == list_id).order_by(Work.number)
+    rows = session.execute(query).all()
+    return [row[0] for row in rows], works_of(row[1:] for row in rows)
+
+
+# --- many rows at once ---------------------------------------------------------------------------
+
+
+def replace_rows(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    rows: Iterable[WorkRow],
+    add: bool = False,
+) -> int:
+    """Put *rows* into the list, instead of its rows or (*add*) after them. How many the list has then."""
+    require(act, Permission.works_upload, member_id=member_id)
+    row = open_list(session, act, campaign_id, member_id)
+    given = Works.of(rows)
+    first = last_number(session, row.id) + 1 if add else 1
+    require_room(session, row, len(given), add=add)
+    undo.remember(session, act, row, taken=sa.false() if add else sa.true(), added_from=first)
+    if not add:
+        session.execute(sa.delete(Work).where(Work.list_id == row.id))
+        remarks.renumbered(session, row)
+    put(session, Work.__table__, {"list_id": row.id}, given, first=first)
+    touch(row, act)
+    log.append(
+        session, act, "works:list:filled", row.id, {"rows": len(given), "added": add, "version": row.version}
+    )
+    return count_rows(session, row.id)
+
+
+def require_room(session: Session, row: WorksList, number: int, *, add: bool = True) -> None:
+    """Raise `Conflict` unless so many rows fit into the list, besides (*add*) those that are there."""
+    if (count_rows(session, row.id) if add else 0) + number > MAX_ROWS:
+        raise Conflict(say("A list can have %(most)s rows at most.", most=MAX_ROWS))
+
+
+# --- single rows ----------------------------------------------------------------------------------
+
+
+def save_row(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    cells: Mapping[Column, str],
+    number: int | None = None,
+    mends: int | None = None,
+    shown: int,
+) -> int:
+    """Change row *number*, or add one (None); its number. *cells* are texts as in a file.
+
+    *mends* is the row of those that wait to be mended which is thereby mended. *shown* is the list's version
+    on the screen. Raises `Invalid` with a problem for each bad cell, and `Stale` where the list changed
+    meanwhile.
+    """
+    require(act, Permission.works_edit, member_id=member_id)
+    problems: list[Problem] = []
+    given = row_from_cells(cells, lambda column, why: problems.append(Problem(column.value, why)))
+    if given is None:
+        raise Invalid(problems)
+    row = open_list(session, act, campaign_id, member_id, shown=shown)
+    if number is None:
+        number = last_number(session, row.id) + 1
+        require_room(session, row, 1)
+        undo.remember(session, act, row, taken=sa.false(), added_from=number, mending=mends is not None)
+    elif session.get(Work, (row.id, number)) is None:
+        raise NotFound
+    else:
+        undo.remember(
+            session, act, row, taken=Work.number == number, added_from=None, mending=mends is not None
+        )
+    if mends is not None:
+        session.delete(to_mend(session, row, mends))
+    session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number == number))
+    put(session, Work.__table__, {"list_id": row.id}, Works.of((given,)), first=number)
+    touch(row, act)
+    log.append(session, act, "works:row:saved", row.id, {"row": number, "version": row.version})
+    return number
+
+
+def delete_row(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, number: int, shown: int
+) -> None:
+    """Take a row out of the list; the others keep their numbers. *shown* as in `save_row`."""
+    require(act, Permission.works_edit, member_id=member_id)
+    row = open_list(session, act, campaign_id, member_id, shown=shown)
+    work = session.get(Work, (row.id, number))
+    if work is None:
+        raise NotFound
+    undo.remember(session, act, row, taken=Work.number == number, added_from=None)
+    session.delete(work)
+    touch(row, act)
+    log.append(session, act, "works:row:deleted", row.id, {"row": number, "version": row.version})
+
+
+def undo_last(session: Session, act: Act, *, campaign_id: str, member_id: str, shown: int) -> None:
+    """Make the draft what it was before its last change. *shown* as in `save_row`.
+
+    Raises `Stale` where the list changed since, or that change was long ago.
+    """
+    require(act, Permission.works_edit, member_id=member_id)
+    row = open_list(session, act, campaign_id, member_id, shown=shown)
+    if not undo.is_possible(session, row):
+        raise Stale(say("The last change cannot be undone any more."))
+    undo.restore(session, row)
+    touch(row, act)
+    log.append(session, act, "works:list:undone", row.id, {"version": row.version})
+
+
+def work_order(
+    table: type[Work | SubmittedWork], sorted_by: Any, sort: str, *, descending: bool
+) -> list[sa.ColumnElement[Any]]:
+    """ORDER BY of works (for this room); *sorted_by* is the column that has them in the order of readings."""
+    first = {"number": table.number, "title": sorted_by, "kind": table.kind, "year": table.year}[sort]
+    way = first.desc() if descending else first.asc()
+    # Only years can be missing; and an index is of no use to who wants nulls anywhere in particular.
+    last = table.number.desc() if descending and sort != "year" else table.number.asc()
+    return [sa.nulls_last(way) if sort == "year" else way, last]
+
+
+# --- inside the room ------------------------------------------------------------------------------
+
+
+def latest_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionView | None:
+    """The member's latest submission, or None. ``state`` is *returned* from then until the next one."""
+    row = db.first(_latest(session, campaign_id, member_id))
+    return None if row is None else submission_view(row, row.state or ListState.submitted)
+
+
+def with_states(campaign_id: str) -> sa.Select[Submission, ListState]:
+    """The campaign's submissions, each with the state of its list, or None without one (for this room)."""
+    own = (WorksList.campaign_id == Submission.campaign_id) & (WorksList.member_id == Submission.member_id)
+    return (
+        sa.select(Submission, WorksList.state)
+        .outerjoin(WorksList, own)
+        .where(Submission.campaign_id == campaign_id)
+    )
+
+
+@db.prepared
+def _latest(campaign_id: str, member_id: str) -> sa.Executable:
+    own = with_states(campaign_id).where(Submission.member_id == member_id)
+    return own.order_by(Submission.number.desc()).limit(1)
+
+
+def submission_view(row: Submission, state: ListState) -> SubmissionView:
+    """The value of a submission that is the latest of a list in *state*."""
+    now = ListState.returned if state is ListState.draft else state
+    return SubmissionView(
+        row.id, row.campaign_id, row.member_id, row.number, row.digest, row.count, now, row.submitted_at
+    )
+
+
+def locked_list(session: Session, campaign_id: str, member_id: str) -> WorksList:
+    """The list, locked until the transaction ends. Raises `NotFound`."""
+    row = find_list(session, campaign_id, member_id)
+    if row is None:
+        raise NotFound
+    return db.lock(session, WorksList, row.id)
+
+
+def find_list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
+    """The list, or None before anything was put into it."""
+    return session.scalars(
+        sa.select(WorksList).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
+    ).one_or_none()
+
+
+def count_rows(session: Session, list_id: str) -> int:
+    """How many rows the draft has."""
+    return session.scalar(sa.select(sa.func.count()).select_from(Work).where(Work.list_id == list_id)) or 0
+
+
+def last_number(session: Session, list_id: str) -> int:
+    """The highest number that a row has, or had when it was remarked on; 0 where there is none."""
+    last = session.scalar(sa.select(sa.func.max(Work.number)).where(Work.list_id == list_id)) or 0
+    return max(last, remarks.last_place(session, list_id))
+
+
+def count_to_mend(session: Session, list_id: str) -> int:
+    """How many rows wait to be mended."""
+    waiting = sa.select(sa.func.count()).select_from(WorkToMend).where(WorkToMend.list_id == list_id)
+    return session.scalar(waiting) or 0
+
+
+def to_mend(session: Session, row: WorksList, number: int) -> WorkToMend:
+    """A row that waits to be mended. Raises `NotFound`."""
+    found = session.get(WorkToMend, (row.id, number))
+    if found is None:
+        raise NotFound
+    return found
+
+
+def _require_reader(session: Session, act: Act, campaign_id: str, member_id: str) -> None:
+    require(act, Permission.works_read, member_id=member_id)
+    campaigns.participation(session, campaign_id, member_id)
+
+
+def require_own(session: Session, act: Act, permission: Permission, campaign_id: str, member_id: str) -> None:
+    """Drafts are their member's own: staff see what is submitted, and the system acts for the member."""
+    require(act, permission, member_id=member_id)
+    if act.member_id is None and act.person_id is not None:
+        raise NotFound
+    campaigns.participation(session, campaign_id, member_id)
+
+
+def open_list(
+    session: Session, act: Act, campaign_id: str, member_id: str, *, shown: int | None = None
+) -> WorksList:
+    """The list, locked and open for changes; made if there is none yet; from returned back to draft."""
+    campaigns.require_joined(session, campaign_id, member_id)
+    row = find_list(session, campaign_id, member_id)
+    if row is None:
+        row = WorksList(
+            id=new_id(), campaign_id=campaign_id, member_id=member_id, state=ListState.draft, version=0,
+            consent=DEFAULT_CONSENT, reason=None, changed_at=act.at,
+        )  # fmt: skip
+        session.add(row)
+        session.flush()
+    row = db.lock(session, WorksList, row.id)
+    if shown is not None and row.version != shown:
+        raise Stale(say("The list was changed meanwhile. Look at it again before you change it."))
+    if row.state in {ListState.submitted, ListState.accepted}:
+        raise Conflict(
+            say(
+                "The list is submitted. To change it, ask the secretariat to return it; then submit it again."
+            )
+        )
+    return row
+
+
+def touch(row: WorksList, act: Act) -> None:
+    """The list was changed: a new version, and a draft again where it was returned."""
+    row.version += 1
+    row.changed_at = act.at
+    if row.state is ListState.returned:
+        row.state = move(LIST_MOVES, row.state, ListState.draft, say("The works list"))
+
+
+def upload_view(row: Upload) -> UploadView:
+    """The upload as others see it."""
+    return UploadView(
+        row.upload_id, row.file_name, row.file_digest, row.size, row.rows, row.left_out, row.uploaded_at,
+        row.file is None,
+    )  # fmt: skip

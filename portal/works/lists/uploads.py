@@ -1,0 +1,365 @@
+"""Files with works: kept until the preview of what they would do is confirmed or thrown away. Use cases.
+
+The good rows wait in a table of their own, where they are put in many short transactions (on SQLite there
+is one writer for everybody); confirming copies them into the list inside the database, all or none. The
+file waits too, so that it can be read again in another way.
+"""
+
+from __future__ import annotations
+
+import json
+import zlib
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.digest import digest_bytes
+from portal.core.errors import NotFound, Stale
+from portal.core.gc_pause import no_search_for_cycles
+from portal.core.i18n.messages import from_json, say
+from portal.works.dto import Preview, UploadView
+from portal.works.fields.columns import TITLES, Column, ColumnMapping, plain
+from portal.works.fields.validation import Works
+from portal.works.formats.spreadsheet import How, ReadResult, RowProblem, Told, silent
+from portal.works.lists import undo
+from portal.works.lists.service import (
+    count_rows,
+    draft,
+    find_list,
+    last_number,
+    open_list,
+    require_own,
+    require_room,
+    touch,
+    upload_view,
+)
+from portal.works.matching import keys
+from portal.works.matching.diff import Paired, paired
+from portal.works.models import MemberColumn, StagedWork, Undo, Upload, Work, WorksList, WorkToMend
+from portal.works.repository import put, row_of
+
+SAMPLE: Final = 20
+BATCH: Final = 10_000
+"""Rows that are put aside in one transaction: a fifth of a second in which nobody else can write."""
+_A_DAY: Final = 24 * 3600 * 1000
+
+
+@dataclass(frozen=True)
+class Compared:
+    """A file's rows held against the list of ``version``: which are there already, which stand twice.
+
+    ``gone`` works of the list are not in the file.
+    """
+
+    pairs: Paired
+    gone: int
+    version: int
+    repeated: tuple[tuple[int, int], ...]
+
+
+@no_search_for_cycles()
+def compare(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, result: ReadResult, told: Told = silent
+) -> Compared:
+    """Hold the rows of a file against the list and each other. It changes nothing, and can take seconds."""
+    require(act, Permission.works_upload, member_id=member_id)
+    row = find_list(session, campaign_id, member_id)
+    numbers, there = draft(session, row.id) if row is not None else ((), Works.of(()))
+    rows = result.rows
+    told(0, len(rows))
+    repeated = keys.repeated(rows)
+    lines = rows.fields["line"]
+    pairs = paired(there, numbers, rows, frozenset(column for _, column in result.mapping.taken))
+    return Compared(
+        pairs,
+        len(there) - len(rows) + pairs.new,
+        row.version if row is not None else 0,
+        tuple((lines[first], lines[second]) for first, second in repeated),
+    )
+
+
+def stage(session: Session, _act: Act, *, upload_id: str, pairs: Paired, first: int, last: int) -> None:
+    """Put some rows of a file aside (from place *first*, before *last*). Whose they are: `keep_upload`."""
+    some = slice(first, last)
+    more = {"target": pairs.targets[some], "same": pairs.same[some]}
+    put(
+        session, StagedWork.__table__, {"upload_id": upload_id}, pairs.works[some], first=first + 1, more=more
+    )
+
+
+def unstage(session: Session, _act: Act, *, upload_id: str) -> None:
+    """Take the rows of an upload away again."""
+    session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == upload_id))
+
+
+def keep_upload(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    file_name: str,
+    data: bytes,
+    result: ReadResult,
+    compared: Compared | None = None,
+    staged: str | None = None,
+) -> UploadView:
+    """Keep what was read of a file until it is confirmed; it replaces an earlier one that waits.
+
+    Reading (`portal.works.formats.spreadsheet.read`) happens before, outside of any transaction: it can take seconds.
+    So does, for a large file, comparing its rows (*compared*, else done here) and putting them aside
+    (*staged*: the id they were put aside under; then the file is kept elsewhere too).
+    """
+    require(act, Permission.works_upload, member_id=member_id)
+    row = open_list(session, act, campaign_id, member_id)
+    _drop(session, row)
+    if compared is None:
+        compared = compare(session, act, campaign_id=campaign_id, member_id=member_id, result=result)
+    upload_id = staged or new_id()
+    if staged is None:
+        stage(session, act, upload_id=upload_id, pairs=compared.pairs, first=0, last=len(result.rows))
+    upload = Upload(
+        list_id=row.id,
+        file_name=file_name[:200],
+        file_digest=digest_bytes(data),
+        size=len(data),
+        rows=len(result.rows),
+        left_out=result.left_out,
+        upload_id=upload_id,
+        content=_pack(result, compared),
+        file=data if staged is None else None,
+        version=compared.version,
+        uploaded_at=act.at,
+        uploaded_by=act.person_id,
+    )
+    session.add(upload)
+    session.flush()
+    return upload_view(upload)
+
+
+def preview(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, most: int | None = None
+) -> Preview:
+    """What confirming the waiting upload would do, with *most* of the problems. `NotFound` if none waits."""
+    require_own(session, act, Permission.works_upload, campaign_id, member_id)
+    row, upload = _waiting(session, campaign_id, member_id)
+    content = _content(upload)
+    sample = sa.select(StagedWork).where(StagedWork.upload_id == upload.upload_id)
+    return Preview(
+        upload_view(upload),
+        tuple(row_of(one) for one in session.scalars(sample.order_by(StagedWork.number).limit(SAMPLE))),
+        tuple(RowProblem(line, column, from_json(said)) for line, column, said in content["problems"][:most]),
+        len(content["problems"]),
+        _mapping(content["mapping"]),
+        How(*content["how"]),
+        tuple(content["sheets"]),
+        tuple(tuple(cells) for cells in content["top"]),
+        tuple((first, second) for first, second in content["repeated"]),
+        content["new"],
+        content["changed"],
+        content["gone"],
+        row.version != upload.version,
+    )
+
+
+def file_of(
+    session: Session, act: Act, *, campaign_id: str, member_id: str
+) -> tuple[UploadView, bytes | None]:
+    """The waiting file, to be read again; None for the bytes where it is among the passing files."""
+    require_own(session, act, Permission.works_upload, campaign_id, member_id)
+    _row, upload = _waiting(session, campaign_id, member_id)
+    return upload_view(upload), upload.file
+
+
+# --- what columns hold ----------------------------------------------------------------------------
+
+
+def remembered(session: Session, act: Act, *, member_id: str) -> Mapping[str, Column | None]:
+    """What the member has said of the columns of its files, by `plain` name."""
+    require(act, Permission.works_upload, member_id=member_id)
+    rows = session.scalars(sa.select(MemberColumn).where(MemberColumn.member_id == member_id))
+    return {row.name: Column(row.holds) if row.holds else None for row in rows}
+
+
+def remember(session: Session, act: Act, *, member_id: str, said: Mapping[str, Column | None]) -> None:
+    """Keep what the member says of columns, by their names in the file, for its next file."""
+    require(act, Permission.works_upload, member_id=member_id)
+    for name, column in said.items():
+        if 0 < len(key := plain(name)) <= 200:
+            session.merge(MemberColumn(member_id=member_id, name=key, holds=column.value if column else None))
+    session.flush()
+
+
+# --- confirming -----------------------------------------------------------------------------------
+
+
+def confirm_upload(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, shown: str, add: bool = False
+) -> int:
+    """Put the waiting upload's good rows into the list; how many of them say something new.
+
+    They take the place of all its rows or, with *add*, of those that they are, and the new ones come after.
+    Rows with something wrong wait to be mended. *shown* is the reading on the screen: `Stale` if there was
+    another since, or the list was changed.
+    """
+    require(act, Permission.works_upload, member_id=member_id)
+    row = open_list(session, act, campaign_id, member_id)
+    _row, upload = _waiting(session, campaign_id, member_id)
+    if upload.upload_id != shown:
+        raise Stale(say("The file was read again meanwhile. Look at the preview before you confirm."))
+    if upload.version != row.version and count_rows(session, row.id):
+        raise Stale(say("The list was changed since the file was read. Read it again before you confirm."))
+    content = _content(upload)
+    require_room(session, row, content["new"] if add else upload.rows, add=add)
+    before = last_number(session, row.id) if add else 0
+    staged = StagedWork.__table__.columns
+    mine = staged["upload_id"] == upload.upload_id
+    replaced = Work.number.in_(
+        sa.select(staged["target"]).where(mine, staged["target"].is_not(None), ~staged["same"])
+    )
+    undo.remember(
+        session, act, row, taken=replaced if add else sa.true(), added_from=before + 1, mending=True
+    )
+    session.execute(sa.delete(Work).where(Work.list_id == row.id, replaced if add else sa.true()))
+    _settle_what_waits(session, row, upload, content["unread"] if add else None)
+    _copy(session, upload.upload_id, row.id, before, add=add)
+    _wait_to_be_mended(session, row, content["unread"])
+    number = content["new"] + content["changed"] if add else upload.rows
+    _drop(session, row)
+    touch(row, act)
+    log.append(
+        session, act, "works:list:filled", row.id, {"rows": number, "added": add, "version": row.version}
+    )
+    return number
+
+
+def _copy(session: Session, upload_id: str, list_id: str, before: int, *, add: bool) -> None:
+    """The staged rows into the list, without a way through this process."""
+    work, staged = Work.__table__.columns, StagedWork.__table__.columns
+    same = [column.name for column in staged if column.name not in {"upload_id", "number", "target", "same"}]
+    number = staged["number"] + before
+    chosen = sa.select(
+        sa.literal(list_id, type_=work["list_id"].type),
+        sa.func.coalesce(staged["target"], number) if add else number,
+        *(staged[name] for name in same),
+    ).where(staged["upload_id"] == upload_id)
+    if add:
+        chosen = chosen.where(~staged["same"])
+    session.execute(sa.insert(Work).from_select(["list_id", "number", *same], chosen))
+
+
+def _settle_what_waits(
+    session: Session, row: WorksList, upload: Upload, unread: Sequence[Mapping[str, Any]] | None
+) -> None:
+    """Rows of earlier files wait no longer once a file has them again, right or wrong; *unread* None: any."""
+    waiting = session.scalars(sa.select(WorkToMend).where(WorkToMend.list_id == row.id)).all()
+    if unread is not None and waiting:
+        names = {_called(one.cells) for one in waiting}
+        staged = sa.select(StagedWork.code, StagedWork.title).where(
+            StagedWork.upload_id == upload.upload_id,
+            sa.or_(StagedWork.code.in_(names), StagedWork.title.in_(names)),
+        )
+        again = {name for found in session.execute(staged) for name in found} | {
+            _called(one["cells"]) for one in unread
+        }
+        waiting = [one for one in waiting if _called(one.cells) in again]
+    for one in waiting:
+        session.delete(one)
+    session.flush()
+
+
+def _called(cells: Mapping[str, str]) -> str:
+    """By what a row of texts is known again: its member's own code, else its title, else all that it says."""
+    names = (cells.get(column) for column in (Column.code, *TITLES))
+    return next(filter(None, names), "\n".join(sorted(cells.values())))
+
+
+def _wait_to_be_mended(session: Session, row: WorksList, unread: Sequence[Mapping[str, Any]]) -> None:
+    last = session.scalar(sa.select(sa.func.max(WorkToMend.number)).where(WorkToMend.list_id == row.id)) or 0
+    db.bulk_insert(
+        session,
+        WorkToMend.__table__,
+        ({"list_id": row.id, "number": n, **one} for n, one in enumerate(unread, last + 1)),
+    )
+
+
+def discard_upload(session: Session, act: Act, *, campaign_id: str, member_id: str) -> None:
+    """Throw the waiting upload away; the list stays as it is."""
+    require_own(session, act, Permission.works_upload, campaign_id, member_id)
+    row = find_list(session, campaign_id, member_id)
+    if row is not None:
+        _drop(session, row)
+
+
+def _drop(session: Session, row: WorksList) -> None:
+    old = session.scalar(sa.select(Upload.upload_id).where(Upload.list_id == row.id))
+    if old is not None:
+        session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == old))
+        session.execute(sa.delete(Upload).where(Upload.list_id == row.id))
+
+
+def sweep(session: Session, act: Act) -> int:
+    """Take away rows put aside over a day ago, for an upload that never came to be or an undo; how many."""
+    session.execute(sa.delete(Undo).where(Undo.changed_at < act.at - timedelta(milliseconds=_A_DAY)))
+    day_ago = f"{int(act.at.timestamp() * 1000) - _A_DAY:012x}"  # ids begin with their time
+    wanted = sa.union(sa.select(Upload.upload_id), sa.select(Undo.kept_id))
+    orphans = sa.delete(StagedWork).where(StagedWork.upload_id < day_ago, StagedWork.upload_id.not_in(wanted))
+    return len(session.execute(orphans.returning(StagedWork.number)).all())
+
+
+# --- what is kept of a reading --------------------------------------------------------------------
+
+
+def _pack(result: ReadResult, compared: Compared) -> bytes:
+    problems: dict[int, list[Any]] = {}
+    for one in result.problems:
+        problems.setdefault(one.line, []).append(
+            [one.holds.value if one.holds else "", one.sentence.as_json()]
+        )
+    content = {
+        "problems": [[p.line, p.column, p.sentence.as_json()] for p in result.problems],
+        "unread": [
+            {"line": one.line, "cells": dict(one.cells), "problems": problems.get(one.line, [])}
+            for one in result.unread
+        ],
+        "mapping": [
+            result.mapping.row, result.mapping.names,
+            [column.value if column else None for column in result.mapping.columns],
+            sorted(result.mapping.guessed),
+        ],
+        "how": [result.how.encoding, result.how.separator, result.how.sheet],
+        "sheets": result.sheets,
+        "top": result.top,
+        "repeated": compared.repeated,
+        "new": compared.pairs.new,
+        "changed": compared.pairs.changed,
+        "gone": compared.gone,
+    }  # fmt: skip
+    return zlib.compress(json.dumps(content, ensure_ascii=False, separators=(",", ":")).encode(), 1)
+
+
+def _content(upload: Upload) -> dict[str, Any]:
+    content: dict[str, Any] = json.loads(zlib.decompress(upload.content))
+    return content
+
+
+def _mapping(value: Sequence[Any]) -> ColumnMapping:
+    row, names, columns, guessed = value
+    return ColumnMapping(
+        row, tuple(names), tuple(Column(c) if c else None for c in columns), frozenset(guessed)
+    )
+
+
+def _waiting(session: Session, campaign_id: str, member_id: str) -> tuple[WorksList, Upload]:
+    row = find_list(session, campaign_id, member_id)
+    upload = session.get(Upload, row.id) if row is not None else None
+    if row is None or upload is None:
+        raise NotFound(say("No uploaded file waits to be confirmed."))
+    return row, upload

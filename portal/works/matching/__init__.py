@@ -1,0 +1,1 @@
+"""Match keys, diff, fuzzy matching; no I/O."""

@@ -1,0 +1,341 @@
+"""Works lists, their rows and submissions, uploads that wait, claims. Private to this room."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from enum import StrEnum
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Mapped, mapped_column
+
+from portal.db import PASSING, Base, Digest, Id, Instant, Json, append_only, choice
+from portal.works.fields.work import Kind, Listing
+
+
+class ListState(StrEnum):
+    """How far a member's list is (DESIGN §4)."""
+
+    draft = "draft"
+    submitted = "submitted"
+    accepted = "accepted"
+    returned = "returned"
+
+
+LIST_MOVES: Final[Mapping[ListState, frozenset[ListState]]] = {
+    ListState.draft: frozenset({ListState.submitted}),
+    ListState.submitted: frozenset({ListState.accepted, ListState.returned}),
+    # What was accepted can still turn out to be wrong; then staff return it, with the reason.
+    ListState.accepted: frozenset({ListState.returned}),
+    ListState.returned: frozenset({ListState.draft}),
+}
+
+
+class WorksList(Base):
+    """A member's list for a campaign; made when something is first put into it."""
+
+    __tablename__ = "works_list"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"))
+    state: Mapped[ListState] = mapped_column(choice(ListState, "list_state"))
+    version: Mapped[int] = mapped_column(comment="one more with every change; forms carry it")
+    consent: Mapped[Listing] = mapped_column(
+        choice(Listing, "list_consent"), comment="where works may be listed whose row does not say"
+    )
+    reason: Mapped[str | None] = mapped_column(sa.Text, comment="why staff returned it")
+    changed_at: Mapped[datetime] = mapped_column(Instant)
+
+    __table_args__ = (sa.UniqueConstraint("campaign_id", "member_id"),)
+
+
+class _Work:
+    """The columns of one work, in the draft and in a submission alike."""
+
+    title: Mapped[str] = mapped_column(sa.Text, comment="as the member calls it")
+    title_ja: Mapped[str] = mapped_column(sa.Text)
+    title_en: Mapped[str] = mapped_column(sa.Text)
+    romanised: Mapped[str] = mapped_column(sa.Text)
+    reading: Mapped[str] = mapped_column(sa.Text, comment="ヨミ")
+    kind: Mapped[str] = mapped_column(sa.String(32), comment="portal.works.rows.Kind")
+    year: Mapped[int | None] = mapped_column(comment="of first publication, Gregorian")
+    published: Mapped[str] = mapped_column(sa.String(10), comment="2012, 2012-04 or 2012-04-13")
+    identifiers: Mapped[Any] = mapped_column(Json, comment="list of [scheme, number, checked]")
+    co_owners: Mapped[Any] = mapped_column(
+        Json, comment="list of names as typed, or of [name, share, whether it agrees]"
+    )
+    url: Mapped[str] = mapped_column(sa.Text)
+    code: Mapped[str] = mapped_column(sa.Text, comment="the member's own")
+    territories: Mapped[str] = mapped_column(
+        sa.Text,
+        server_default=sa.text("''"),
+        comment="ISO 3166-1 alpha-2 codes, or 001, sorted, parted by blanks",
+    )
+    details: Mapped[Any] = mapped_column(
+        Json, server_default=sa.text("'{}'"), comment="what few works have: portal.works.rows.DETAILS"
+    )
+
+
+class Work(_Work, Base):
+    """A row of a draft. The key is natural: there are many, and they are read together."""
+
+    __tablename__ = "works_row"
+
+    list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1, with gaps")
+    consent: Mapped[str | None] = mapped_column(sa.String(32), comment="null: as the list says")
+    search: Mapped[str] = mapped_column(
+        sa.Text, comment="reading, titles, code, identifiers: kernel.folding.stored"
+    )
+    sorted_by: Mapped[bytes | None] = mapped_column(
+        sa.LargeBinary, comment="the beginning of search in UTF-8, whose order is that of kana"
+    )
+
+    __table_args__ = (
+        sa.CheckConstraint(f"kind IN ({', '.join(repr(k.value) for k in Kind)})", name="kind"),
+        sa.Index("ix_works_row_sorted_by", "list_id", "sorted_by", "number"),
+    )
+
+
+class Upload(Base):
+    """A file that was read and waits to be confirmed; at most one for a list."""
+
+    __tablename__ = "works_upload"
+
+    list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
+    file_name: Mapped[str] = mapped_column(sa.Text, comment="as uploaded")
+    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=PASSING)
+    size: Mapped[int] = mapped_column(comment="bytes of the file")
+    rows: Mapped[int] = mapped_column(comment="good rows")
+    left_out: Mapped[int] = mapped_column(comment="rows with problems")
+    upload_id: Mapped[str] = mapped_column(Id, comment="its good rows stand in works_staged_row under it")
+    content: Mapped[bytes] = mapped_column(
+        sa.LargeBinary, comment="what was read besides the rows, problems too: JSON, deflated"
+    )
+    file: Mapped[bytes | None] = mapped_column(
+        sa.LargeBinary, comment="the file itself, to be read in another way; null: among the passing files"
+    )
+    version: Mapped[int] = mapped_column(
+        server_default=sa.text("0"), comment="of the list with which the rows were compared"
+    )
+    uploaded_at: Mapped[datetime] = mapped_column(Instant)
+    uploaded_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+
+
+class StagedWork(_Work, Base):
+    """A row that was read and waits to be confirmed, as it will stand in the list; numbered from 1.
+
+    They are put here in many short transactions and into the list in one, inside the database.
+    """
+
+    __tablename__ = "works_staged_row"
+
+    upload_id: Mapped[str] = mapped_column(
+        Id, primary_key=True, comment="UUIDv7; rows whose upload never came to be are swept"
+    )
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
+    consent: Mapped[str | None] = mapped_column(sa.String(32))
+    search: Mapped[str] = mapped_column(sa.Text)
+    sorted_by: Mapped[bytes | None] = mapped_column(sa.LargeBinary)
+    target: Mapped[int | None] = mapped_column(
+        comment="the row of the list that it is, where it is there already"
+    )
+    same: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="whether that row says just the same"
+    )
+
+
+class WorkToMend(Base):
+    """A row of a file with something wrong, which waits to be mended: its texts as they stood there."""
+
+    __tablename__ = "works_to_mend"
+
+    list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1, with gaps")
+    line: Mapped[int] = mapped_column(comment="of the file")
+    cells: Mapped[Any] = mapped_column(Json, comment="texts by column (portal.works.columns.Column)")
+    problems: Mapped[Any] = mapped_column(Json, comment="list of [column, sentence]")
+
+
+class MemberColumn(Base):
+    """What a member has said that a column of its files holds; asked again for the next file."""
+
+    __tablename__ = "works_column"
+
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+    name: Mapped[str] = mapped_column(sa.String(200), primary_key=True, comment="portal.works.columns.plain")
+    holds: Mapped[str | None] = mapped_column(sa.String(32), comment="null: nothing that is read")
+
+
+class Doubles(Base):
+    """Works of a long list that may stand twice, as the worker found them; looked at again where shown."""
+
+    __tablename__ = "works_doubles"
+
+    list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
+    version: Mapped[int] = mapped_column(comment="of the list that was looked through")
+    found: Mapped[Any] = mapped_column(Json, comment="list of pairs of numbers of rows")
+
+
+class TwoWorks(Base):
+    """Two works that look alike and are two, as their member said: by what they are called, not by row."""
+
+    __tablename__ = "works_two"
+
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+    pair: Mapped[str] = mapped_column(Digest, primary_key=True, comment="portal.works.doubles.pair_digest")
+
+
+class Undo(Base):
+    """The last change of a draft, so that it can be undone once; only while the list is as it left it."""
+
+    __tablename__ = "works_undo"
+
+    list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
+    version: Mapped[int] = mapped_column(comment="of the list, right after the change")
+    kept_id: Mapped[str] = mapped_column(Id, comment="what it took out stands in works_staged_row under it")
+    added_from: Mapped[int | None] = mapped_column(comment="rows from this number on it added; null: none")
+    to_mend: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="the rows that waited to be mended; null: the change let them be"
+    )
+    changed_at: Mapped[datetime] = mapped_column(Instant)
+
+
+class Submission(Base):
+    """A list as it was submitted; never changed."""
+
+    __tablename__ = "works_submission"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"))
+    number: Mapped[int] = mapped_column(comment="1, 2, 3 … within campaign and member")
+    digest: Mapped[str] = mapped_column(Digest, comment="over the rows, rensho/works/1")
+    count: Mapped[int] = mapped_column(comment="rows")
+    submitted_at: Mapped[datetime] = mapped_column(Instant)
+    submitted_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+
+    __table_args__ = (sa.UniqueConstraint("campaign_id", "member_id", "number"),)
+
+
+class SubmittedWork(_Work, Base):
+    """A row of a submission, numbered from 1 without gaps."""
+
+    __tablename__ = "works_submitted_row"
+
+    submission_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_submission.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
+    consent: Mapped[str] = mapped_column(sa.String(32), comment="spelled out")
+
+
+class WorkRemark(Base):
+    """What staff say to one work of a submission; the member reads it once the list is returned."""
+
+    __tablename__ = "works_remark"
+
+    submission_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_submission.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="the submission's row")
+    text: Mapped[str] = mapped_column(sa.Text)
+    written_at: Mapped[datetime] = mapped_column(Instant)
+    written_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    sent_at: Mapped[datetime | None] = mapped_column(Instant, comment="null: staff's own until it is sent")
+    place: Mapped[int | None] = mapped_column(comment="the row of the draft that it was when it was returned")
+    later: Mapped[int | None] = mapped_column(
+        comment="the row that it is in the next submission; null: none yet, or taken out"
+    )
+
+
+class SubmittedKeys(Base):
+    """What the works of a submission can be met by, all in one row: portal.works.matching.keys.packed_keys."""
+
+    __tablename__ = "works_submitted_keys"
+
+    submission_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_submission.id"), primary_key=True)
+    keys: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="64 bits each, in the order of the works")
+    numbers: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="32 bits each: of the work with this key")
+
+
+class WorkKey(Base):
+    """A key that submissions of several members of a campaign have, and each work that has it."""
+
+    __tablename__ = "works_key"
+
+    key: Mapped[int] = mapped_column(
+        sa.BigInteger, primary_key=True, autoincrement=False, comment="portal.works.matching.packed_keys"
+    )
+    submission_id: Mapped[str] = mapped_column(
+        Id, sa.ForeignKey("works_submission.id"), primary_key=True, index=True
+    )
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
+
+    __table_args__ = ({"sqlite_with_rowid": False},)
+
+
+class SubmittedText(Base):
+    """What a submitted work is found and sorted by. Derived; made anew where folds change."""
+
+    __tablename__ = "works_text"
+
+    submission_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_submission.id"), primary_key=True)
+    number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
+    text: Mapped[str] = mapped_column(
+        sa.Text, comment="reading, titles, code, identifiers: kernel.folding.stored"
+    )
+    sorted_by: Mapped[bytes | None] = mapped_column(
+        sa.LargeBinary, comment="the beginning of text in UTF-8, whose order is that of kana"
+    )
+
+    __table_args__ = (sa.Index("ix_works_text_sorted_by", "submission_id", "sorted_by", "number"),)
+
+
+class Gram(Base):
+    """Which works of a member's latest submission have two letters next to each other (works.grams)."""
+
+    __tablename__ = "works_gram"
+
+    gram: Mapped[str] = mapped_column(sa.String(4), primary_key=True, comment="two letters, or one kanji")
+    submission_id: Mapped[str] = mapped_column(
+        Id, sa.ForeignKey("works_submission.id"), primary_key=True, index=True
+    )
+    numbers: Mapped[bytes] = mapped_column(
+        sa.LargeBinary, comment="deflated; bit n, from the lowest, is set where work n has it"
+    )
+
+    # There are millions of short rows: on SQLite the key is the table.
+    __table_args__ = ({"sqlite_with_rowid": False},)
+
+
+class ClaimDecision(Base):
+    """What a member, or staff (member_id is null), said of a work that several list; the latest counts."""
+
+    __tablename__ = "works_claim"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
+    key: Mapped[str] = mapped_column(sa.String(64), comment="of the work, SHA-256, hexadecimal")
+    member_id: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("member.id"))
+    member_ids: Mapped[Any] = mapped_column(Json, comment="who listed it at that moment, sorted")
+    row_keys: Mapped[Any | None] = mapped_column(
+        Json,
+        comment="by what each of its rows is known (portal.works.decided.known_by); null: an older one",
+    )
+    answer: Mapped[Any | None] = mapped_column(
+        Json, comment="of a member: portal.works.claiming.Answer; null: owned jointly, and nothing more said"
+    )
+    owner_ids: Mapped[Any | None] = mapped_column(
+        Json, comment="of staff: whose it is, sorted; null: of all who listed it"
+    )
+    reason: Mapped[str | None] = mapped_column(sa.Text, comment="of staff")
+    decided_at: Mapped[datetime] = mapped_column(Instant)
+    decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+
+    __table_args__ = (sa.Index("ix_works_claim_campaign_id_key", "campaign_id", "key"),)
+
+
+append_only(Submission.__table__)
+append_only(SubmittedWork.__table__)
+append_only(SubmittedKeys.__table__)
+append_only(WorkKey.__table__)
+append_only(ClaimDecision.__table__)

@@ -1,0 +1,1 @@
+"""Bigram search."""

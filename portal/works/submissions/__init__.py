@@ -1,0 +1,1 @@
+"""Submitted lists and their review."""

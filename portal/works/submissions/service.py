@@ -1,0 +1,365 @@
+"""Submitting a list, and what was submitted. Use cases. What staff say to it is in `reviewing`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from hashlib import sha256
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.campaigns import service as campaigns
+from portal.core import normalization
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.errors import Invalid, NotFound, Problem, Stale
+from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.normalization import Words
+from portal.core.state_machine import move
+from portal.jobs import queue
+from portal.works import remarks
+from portal.works.dto import NumberedRow, RowsPage, SubmissionView
+from portal.works.fields.validation import Works
+from portal.works.fields.work import Listing, WorkRow
+from portal.works.formats.spreadsheet import SMALL_ROWS
+from portal.works.lists.service import (
+    count_to_mend,
+    in_order,
+    in_their_order,
+    locked_list,
+    submission_view,
+    with_states,
+    work_order,
+)
+from portal.works.models import (
+    LIST_MOVES,
+    ListState,
+    Submission,
+    SubmittedText,
+    SubmittedWork,
+    Work,
+    WorksList,
+)
+from portal.works.repository import COLUMNS, columns_of, json_rows, raw, works_of
+from portal.works.search.service import INDEX, index_submission
+from portal.works.submissions.overlaps import keep_keys
+
+FORMAT: Final = "rensho/works/1"
+TELL: Final = "works.tell_of_claims"
+"""The job that looks for titles which others list too (`portal.works.claims.emails`)."""
+PAGE: Final = 50
+
+
+def rows_digest(rows: Iterable[WorkRow]) -> str:
+    """The digest of a submission: over RFC 8785 JSON ``{"format": "rensho/works/1", "rows": […]}``."""
+    return _digest(columns_of(Works.of(rows)))
+
+
+def _digest(columns: Mapping[str, Sequence[Any]]) -> str:
+    """The digest over works as their columns stand, one after the other: a long list is never one text."""
+    digest = sha256(f'{{"format":"{FORMAT}","rows":['.encode())
+    parted = ""
+    for row in json_rows(columns):
+        digest.update((parted + row).encode())
+        parted = ","
+    digest.update(b"]}")
+    return f"sha256:{digest.hexdigest()}"
+
+
+def key_hash(key: str) -> str:
+    """A key of `portal.works.matching.keys` as decisions name it."""
+    return sha256(key.encode()).hexdigest()
+
+
+def what_would_be_submitted(
+    session: Session, act: Act, *, campaign_id: str, member_id: str
+) -> tuple[Mapping[Listing, str], int]:
+    """The digest that submitting now would give, by the consent chosen for the rest; and the count."""
+    require(act, Permission.works_submit, member_id=member_id)
+    campaigns.participation(session, campaign_id, member_id)
+    row = _list(session, campaign_id, member_id)
+    columns = _columns(session, row) if row is not None else columns_of(Works.of(()))
+    return {one: _digest(_consenting(columns, one)) for one in Listing}, len(columns["title"])
+
+
+def _columns(session: Session, row: WorksList) -> dict[str, Sequence[Any]]:
+    """The draft as it stands in the database, by column."""
+    found = session.execute(sa.select(*raw(Work)).where(Work.list_id == row.id).order_by(Work.number)).all()
+    return dict(zip(COLUMNS, zip(*found, strict=True) if found else [()] * len(COLUMNS), strict=True))
+
+
+def _consenting(columns: Mapping[str, Sequence[Any]], consent: Listing) -> dict[str, Sequence[Any]]:
+    return {**columns, "consent": [one or consent.value for one in columns["consent"]]}
+
+
+def submit(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    consent: Listing | str,
+    shown: int | None = None,
+) -> SubmissionView:
+    """Submit the list as it stands; *consent* says where works may be listed whose row does not.
+
+    *shown* is the list's version on the screen: `Stale` if it moved. Raises `Invalid` for an empty list.
+    """
+    require(act, Permission.works_submit, member_id=member_id)
+    campaigns.require_joined(session, campaign_id, member_id)
+    if consent not in set(Listing):
+        raise Invalid([Problem("consent", say("Choose where your works may be listed."))])
+    row = locked_list(session, campaign_id, member_id)
+    if shown is not None and row.version != shown:
+        raise Stale(say("The list was changed meanwhile. Look at it again before you submit it."))
+    row.state = _from_returned(row.state)
+    row.state = move(LIST_MOVES, row.state, ListState.submitted, say("The works list"))
+    row.consent, row.reason, row.changed_at = Listing(consent), None, act.at
+    if waiting := count_to_mend(session, row.id):
+        raise Invalid([Problem("list", _to_mend(waiting))])
+    columns = _consenting(_columns(session, row), row.consent)
+    if not columns["title"]:
+        raise Invalid([Problem("list", say("The list is empty. Upload a table or add works first."))])
+    submission = _write(session, act, row, columns)
+    remarks.carry(session, row, submission)
+    log.append(
+        session,
+        act,
+        "works:list:submitted",
+        submission.id,
+        {
+            "campaign": campaign_id,
+            "member": member_id,
+            "number": submission.number,
+            "digest": submission.digest,
+            "works": submission.count,
+        },
+    )
+    queue.add(session, TELL, f"{TELL}:{submission.id}", {"submission_id": submission.id}, act.at)
+    return submission_view(submission, row.state)
+
+
+def _from_returned(state: ListState) -> ListState:
+    """A returned list that needed no change is submitted again through the same two steps."""
+    return (
+        move(LIST_MOVES, state, ListState.draft, say("The works list"))
+        if state is ListState.returned
+        else state
+    )
+
+
+def _to_mend(waiting: int) -> Sentence:
+    return say_n(
+        "%(n)s row still waits to be mended. Mend it, or take it out, before you submit the list.",
+        "%(n)s rows still wait to be mended. Mend them, or take them out, before you submit the list.",
+        waiting,
+    )
+
+
+def _write(session: Session, act: Act, row: WorksList, columns: Mapping[str, Sequence[Any]]) -> Submission:
+    last = session.scalar(
+        sa.select(sa.func.max(Submission.number)).where(
+            Submission.campaign_id == row.campaign_id, Submission.member_id == row.member_id
+        )
+    )
+    count = len(columns["title"])
+    submission = Submission(
+        id=new_id(), campaign_id=row.campaign_id, member_id=row.member_id, number=(last or 0) + 1,
+        digest=_digest(columns), count=count, submitted_at=act.at, submitted_by=act.person_id,
+    )  # fmt: skip
+    session.add(submission)
+    session.flush()
+    _copy(session, submission, row)
+    keep_keys(session, submission, works_of(zip(*columns.values(), strict=True)))
+    if count <= SMALL_ROWS:
+        index_submission(session, act, submission_id=submission.id)
+    else:
+        queue.add(session, INDEX, f"{INDEX}:{submission.id}", {"submission_id": submission.id}, act.at)
+    return submission
+
+
+def _copy(session: Session, submission: Submission, row: WorksList) -> None:
+    """The draft's rows, numbered anew, and what they are found by; inside the database."""
+    number = sa.func.row_number().over(order_by=Work.number)
+    whose = sa.literal(submission.id, type_=SubmittedWork.__table__.columns["submission_id"].type)
+    consent = sa.func.coalesce(Work.consent, row.consent.value)
+    values = [consent if name == "consent" else getattr(Work, name) for name in COLUMNS]
+    mine = Work.list_id == row.id
+    session.execute(
+        sa.insert(SubmittedWork).from_select(
+            ["submission_id", "number", *COLUMNS], sa.select(whose, number, *values).where(mine)
+        )
+    )
+    session.execute(
+        sa.insert(SubmittedText).from_select(
+            ["submission_id", "number", "text", "sorted_by"],
+            sa.select(whose, number, Work.search, Work.sorted_by).where(mine),
+        )
+    )
+
+
+# --- reading --------------------------------------------------------------------------------------
+
+
+@db.once
+def submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
+    """The latest submission of every member of the campaign, by member id. Access is the caller's."""
+    return _latest(_of_campaign(session, campaign_id))
+
+
+def submissions_of(
+    session: Session, campaign_id: str, member_ids: Iterable[str]
+) -> Mapping[str, SubmissionView]:
+    """What `submissions` says of these members."""
+    return _latest(_of_members(session, campaign_id, tuple(member_ids)))
+
+
+@db.once
+def count_unreviewed(session: Session, campaign_id: str) -> int:
+    """How many lists are submitted, and neither accepted nor returned. Access is the caller's."""
+    waiting = WorksList.campaign_id == campaign_id, WorksList.state == ListState.submitted
+    return session.scalar(sa.select(sa.func.count()).where(*waiting)) or 0
+
+
+def _latest(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
+    # An entry that was merged into another has submitted, and has no list any more.
+    return {row.member_id: submission_view(row, row.state) for row in rows if row.state is not None}
+
+
+@db.prepared
+def _of_campaign(campaign_id: str) -> sa.Executable:
+    return with_states(campaign_id).order_by(Submission.number)
+
+
+@db.prepared
+def _of_members(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    return with_states(campaign_id).where(Submission.member_id.in_(member_ids)).order_by(Submission.number)
+
+
+def history(session: Session, act: Act, *, campaign_id: str, member_id: str) -> tuple[SubmissionView, ...]:
+    """All submissions of a member, the latest first; of the earlier ones the state says nothing any more."""
+    require(act, Permission.works_read, member_id=member_id)
+    campaigns.participation(session, campaign_id, member_id)
+    row = _list(session, campaign_id, member_id)
+    found = session.scalars(
+        sa.select(Submission)
+        .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id)
+        .order_by(Submission.number.desc())
+    )
+    return tuple(submission_view(one, row.state if row else ListState.submitted) for one in found)
+
+
+def submission_rows(session: Session, submission_id: str) -> Works:
+    """The rows of a submission in order, consents spelled out. Access is the caller's."""
+    query = sa.select(*raw(SubmittedWork)).where(SubmittedWork.submission_id == submission_id)
+    return works_of(session.execute(query.order_by(SubmittedWork.number)).all())
+
+
+@db.once
+def listed_where(session: Session, submission_id: str) -> Mapping[Listing, int]:
+    """How many works of a submission may be listed where, the widest first. Access is the caller's."""
+    where = SubmittedWork.submission_id == submission_id
+    query = sa.select(SubmittedWork.consent, sa.func.count()).where(where).group_by(SubmittedWork.consent)
+    found = {row[0]: row[1] for row in session.execute(query)}
+    return {one: found[one] for one in Listing if one in found}
+
+
+def submitted_page(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    submission_id: str,
+    search: str = "",
+    kind: str = "",
+    sort: str = "number",
+    descending: bool = False,
+    page: int = 1,
+    only: Collection[int] | None = None,
+) -> RowsPage:
+    """A page of 50 rows of a submission, for its member and for staff; `NotFound` for everybody else.
+
+    *search*, *kind*, *sort* and *only* as for `portal.works.lists.service.rows`.
+    """
+    readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
+    words = normalization.asked(search) or ((),) if search.strip() else ()
+    wanted = _numbers(submission_id, words, kind, only)
+    found = session.scalar(sa.select(sa.func.count()).select_from(wanted.subquery())) or 0
+    pages = max(1, -(-found // PAGE))
+    page = min(max(1, page), pages)
+    order = work_order(SubmittedWork, SubmittedText.sorted_by, sort, descending=descending)
+    query = _numbers(submission_id, words, kind, only, texts=sort == "title").order_by(*order)
+    numbers = session.scalars(query.limit(PAGE).offset((page - 1) * PAGE)).all()
+    chosen = session.scalars(
+        sa.select(SubmittedWork).where(
+            SubmittedWork.submission_id == submission_id, SubmittedWork.number.in_(numbers)
+        )
+    )
+    return RowsPage(in_order(numbers, chosen), page, pages, found)
+
+
+def _numbers(
+    submission_id: str, words: Words, kind: str, only: Collection[int] | None, *, texts: bool = False
+) -> sa.Select[Any]:
+    """The numbers of the works that are looked for; *texts* are joined only where they are needed."""
+    query = sa.select(SubmittedWork.number).where(SubmittedWork.submission_id == submission_id)
+    if kind:
+        query = query.where(SubmittedWork.kind == kind)
+    if only is not None:
+        query = query.where(SubmittedWork.number.in_(only))
+    if words or texts:
+        query = query.where(
+            SubmittedText.submission_id == submission_id, SubmittedText.number == SubmittedWork.number
+        )
+    if words:
+        query = query.where(db.holds(SubmittedText.text, words))
+    return query if texts or not words else query.where(in_their_order(SubmittedText))
+
+
+def submitted_rows(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str
+) -> Works:
+    """All rows of a submission, for its member and for staff (for exports)."""
+    readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
+    return submission_rows(session, submission_id)
+
+
+def place_of(session: Session, act: Act, submission_id: str) -> dict[str, str]:
+    """Campaign, member and id of a submission, as use cases take them; `NotFound` for another member's."""
+    row = session.get(Submission, submission_id)
+    if row is None:
+        raise NotFound
+    require(act, Permission.works_read, member_id=row.member_id)
+    return {"campaign_id": row.campaign_id, "member_id": row.member_id, "submission_id": row.id}
+
+
+def submitted_from(
+    session: Session, act: Act, *, submission_id: str, first: int, limit: int
+) -> tuple[NumberedRow, ...]:
+    """At most *limit* works of a submission from the number *first* on, for its member and for staff."""
+    place_of(session, act, submission_id)
+    query = sa.select(SubmittedWork).where(
+        SubmittedWork.submission_id == submission_id, SubmittedWork.number >= first
+    )
+    found = session.scalars(query.order_by(SubmittedWork.number).limit(limit)).all()
+    return in_order([one.number for one in found], found)
+
+
+def readable(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str
+) -> Submission:
+    """A submission, for its member and for staff; `NotFound` for everybody else (for this room)."""
+    require(act, Permission.works_read, member_id=member_id)
+    row = session.get(Submission, submission_id)
+    if row is None or (row.campaign_id, row.member_id) != (campaign_id, member_id):
+        raise NotFound
+    return row
+
+
+def _list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
+    return session.scalars(
+        sa.select(WorksList).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
+    ).one_or_none()

@@ -1,0 +1,305 @@
+"""Files with works, read and put into the list by the worker while whoever asked waits or goes: errands.
+
+Files to take along are in `exports`.
+
+What is asked for is checked when it is asked for, and again by the use case that changes something.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission, new_id, require
+from portal.core.digest import digest_of
+from portal.core.errors import Refused
+from portal.core.i18n.messages import Sentence, say, say_n
+from portal.tasks import service as tasks
+from portal.tasks.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
+from portal.works.dto import SubmissionView
+from portal.works.formats import error_report, spreadsheet
+from portal.works.formats.spreadsheet import Wanted
+from portal.works.lists import duplicates, uploads
+from portal.works.lists import service as lists
+from portal.works.submissions import service as submissions
+
+READ: Final = "works.read"
+CONFIRM: Final = "works.confirm"
+LOOK: Final = "works.look"
+REMARKS: Final = "works.remarks"
+SUBMIT: Final = "works.submit"
+
+_READING: Final = (
+    Step(say("Read the file"), 3),
+    Step(say("Check every row"), 8, Unit.rows),
+    Step(say("Compare them with your list and each other"), 3, Unit.rows),
+    Step(say("Keep the rows for the preview"), 5, Unit.rows),
+)
+
+
+# --- reading a file -------------------------------------------------------------------------------
+
+
+def ask_read(
+    session: Session,
+    act: Act,
+    *,
+    campaign_id: str,
+    member_id: str,
+    file_name: str,
+    given: str,
+    wanted: Wanted | None = None,
+) -> str:
+    """Have the passing file *given* (its digest) read, as *wanted*; the errand's id. Leads to the preview."""
+    require(act, Permission.works_upload, member_id=member_id)
+    campaigns.require_joined(session, campaign_id, member_id)
+    how = (wanted or Wanted()).as_json()
+    return tasks.ask(
+        session,
+        act,
+        kind=READ,
+        key=f"{READ}:{campaign_id}:{member_id}:{given}:{digest_of(how)}",
+        title=say("Read “%(name)s”", name=file_name),
+        steps=_READING,
+        payload={
+            "campaign_id": campaign_id, "member_id": member_id, "file_name": file_name, "file": given,
+            "wanted": how,
+        },
+        onward=Onward(f"/campaigns/{campaign_id}/works/preview", say("Look at the preview")),
+        given=given,
+    )  # fmt: skip
+
+
+def reader(files: Files) -> Work:
+    """Reads a file whole, and puts its rows aside bit by bit; the last step makes them a preview."""
+
+    def read(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+        # New each time: a worker taken for dead may still put rows aside. What is left over is swept.
+        upload_id = new_id()
+        here = {"campaign_id": payload["campaign_id"], "member_id": payload["member_id"]}
+        data = files.get(payload["file"])
+        known = db.read(uploads.remembered, act, member_id=here["member_id"])
+        try:
+            wanted = spreadsheet.wanted_from(payload["wanted"], known)
+            result, compared = _read(act, here, data, wanted, upload_id, progress)
+        except (Refused, tasks.Stopped):
+            db.run(uploads.unstage, act, upload_id=upload_id)
+            raise
+
+        def last(session: Session, act: Act) -> Sentence:
+            kept = uploads.keep_upload(
+                session, act, **here, file_name=payload["file_name"], data=data, result=result,
+                compared=compared, staged=upload_id,
+            )  # fmt: skip
+            return _what_was_read(kept.rows, kept.left_out)
+
+        return Ending(last)
+
+    return read
+
+
+def _read(
+    act: Act, here: Mapping[str, str], data: bytes, wanted: Wanted, upload_id: str, progress: Progress
+) -> tuple[spreadsheet.ReadResult, uploads.Compared]:
+    def checked(done: int, total: int) -> None:
+        if done == 0:
+            progress.step(1)
+        progress(done, total)
+
+    progress.step(0)
+    try:
+        result = spreadsheet.read(data, checked, wanted)
+    except spreadsheet.ReadError as error:
+        raise _with_place(error) from error
+    progress.step(2)
+    compared = db.read(uploads.compare, act, **here, result=result, told=progress)
+    progress.step(3)
+    count = len(result.rows)
+    for first in range(0, count, uploads.BATCH):
+        progress(first, count)
+        db.run(
+            uploads.stage, act, upload_id=upload_id, pairs=compared.pairs, first=first,
+            last=min(first + uploads.BATCH, count),
+        )  # fmt: skip
+    progress(count, count)
+    return result, compared
+
+
+def _with_place(error: spreadsheet.ReadError) -> Refused:
+    """The refusal with its place in the sentence: here is no form that could show it beside."""
+    if not error.line:
+        return error
+    said = say("%(what)s (line %(line)s)", what=error.sentence, line=error.line)
+    return spreadsheet.ReadError(said, line=error.line, column=error.column)
+
+
+def _what_was_read(rows: int, left_out: int) -> Sentence:
+    read = say_n(
+        "%(n)s work was read. Look at the preview, and confirm it.",
+        "%(n)s works were read. Look at the preview, and confirm it.",
+        rows,
+    )
+    if not left_out:
+        return read
+    left = say_n("%(n)s row is not understood.", "%(n)s rows are not understood.", left_out)
+    return say("%(first)s %(second)s", first=read, second=left)
+
+
+# --- the same file with what is wrong in it -------------------------------------------------------
+
+
+def ask_remarks(session: Session, act: Act, *, campaign_id: str, member_id: str) -> str:
+    """Have the waiting file written with a column of remarks; the errand's id."""
+    found = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id, most=0).upload
+    return tasks.ask(
+        session,
+        act,
+        kind=REMARKS,
+        key=f"{REMARKS}:{found.id}:{act.language}",
+        title=say("“%(name)s” with a column that says what is wrong", name=found.file_name),
+        steps=(Step(say("Write the file")),),
+        payload={"campaign_id": campaign_id, "member_id": member_id},
+        onward=Onward(f"/campaigns/{campaign_id}/works/preview", say("Look at the preview")),
+    )
+
+
+def remarker(files: Files) -> Work:
+    """Writes the file that waits now."""
+
+    def remark(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+        progress.step(0)
+        found = db.read(uploads.preview, act, **payload)
+        _upload, data = db.read(uploads.file_of, act, **payload)
+        if data is None:
+            data = files.get(found.upload.file_digest)
+        made = error_report.write(data, found.how, found.mapping.row, found.problems, act.language)
+        file = File(files.put(made.data), made.named(found.upload.file_name), made.mimetype, len(made.data))
+        said = say_n("The file has %(n)s remark.", "The file has %(n)s remarks.", found.problem_count)
+        return Ending(lambda _session, _act: said, file)
+
+    return remark
+
+
+# --- confirming it --------------------------------------------------------------------------------
+
+
+def ask_confirm(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, shown: str, add: bool
+) -> str | None:
+    """Have a large upload put into the list; the errand's id, or None where it is small (nothing is asked).
+
+    *shown* and *add* as in `uploads.confirm_upload`, which looks again.
+    """
+    require(act, Permission.works_upload, member_id=member_id)
+    found = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
+    if found.rows <= spreadsheet.SMALL_ROWS:
+        return None
+    return tasks.ask(
+        session,
+        act,
+        kind=CONFIRM,
+        key=f"{CONFIRM}:{campaign_id}:{member_id}:{shown}:{add}",
+        title=say("Put the works of “%(name)s” into your list", name=found.file_name),
+        steps=(Step(say("Put the works into your list")),),
+        payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add},
+        onward=Onward(f"/campaigns/{campaign_id}/works", say("To your works")),
+    )
+
+
+def confirm(_act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    """All in the last step: the rows are in the database already."""
+    progress.step(0)
+
+    def last(session: Session, act: Act) -> Sentence:
+        number = uploads.confirm_upload(
+            session, act, campaign_id=payload["campaign_id"], member_id=payload["member_id"],
+            shown=payload["shown"], add=payload["add"],
+        )  # fmt: skip
+        if payload["add"]:
+            return say_n(
+                "%(n)s work is new or says something else now.",
+                "%(n)s works are new or say something else now.",
+                number,
+            )
+        return say_n("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
+
+    return Ending(last)
+
+
+# --- works that may stand twice -------------------------------------------------------------------
+
+
+def ask_look(session: Session, act: Act, *, campaign_id: str, member_id: str) -> str:
+    """Have the member's long list looked through for works that stand twice; the errand's id."""
+    require(act, Permission.works_edit, member_id=member_id)
+    campaigns.require_joined(session, campaign_id, member_id)
+    return tasks.ask(
+        session,
+        act,
+        kind=LOOK,
+        key=f"{LOOK}:{campaign_id}:{member_id}",
+        title=say("Look for works that may stand twice"),
+        steps=(Step(say("Compare the works with each other")),),
+        payload={"campaign_id": campaign_id, "member_id": member_id},
+        onward=Onward(f"/campaigns/{campaign_id}/works/doubles", say("See what was found")),
+    )
+
+
+def look(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    """Looks a list through; the last step keeps what was found."""
+    progress.step(0)
+    found = db.read(duplicates.look_through, act, **payload)
+
+    def last(session: Session, _act: Act) -> Sentence:
+        duplicates.keep_found(session, found)
+        return say_n("%(n)s pair was found.", "%(n)s pairs were found.", len(found.pairs))
+
+    return Ending(last)
+
+
+# --- submitting -----------------------------------------------------------------------------------
+
+
+def ask_submit(
+    session: Session, act: Act, *, campaign_id: str, member_id: str, consent: str, shown: int
+) -> str | None:
+    """Have a long list submitted; the errand's id, or None where it is short (nothing is asked).
+
+    The rest as in `submissions.submit`, which looks again.
+    """
+    require(act, Permission.works_submit, member_id=member_id)
+    if (
+        lists.works_list(session, act, campaign_id=campaign_id, member_id=member_id).count
+        <= spreadsheet.SMALL_ROWS
+    ):
+        return None
+    return tasks.ask(
+        session,
+        act,
+        kind=SUBMIT,
+        key=f"{SUBMIT}:{campaign_id}:{member_id}:{shown}:{consent}",
+        title=say("Submit your works list"),
+        steps=(Step(say("Fix the list and compare it with the others")),),
+        payload={"campaign_id": campaign_id, "member_id": member_id, "consent": consent, "shown": shown},
+        onward=Onward(f"/campaigns/{campaign_id}/works", say("To your works")),
+    )
+
+
+def submit(_act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    """All in the last step: a submission is there whole, or not at all."""
+    progress.step(0)
+    return Ending(lambda session, act: submitted(submissions.submit(session, act, **payload)))
+
+
+def submitted(found: SubmissionView) -> Sentence:
+    """What is said of a new submission."""
+    return say_n(
+        "%(n)s work is submitted, as submission %(number)s.",
+        "%(n)s works are submitted, as submission %(number)s.",
+        found.count,
+        number=found.number,
+    )

@@ -1,0 +1,27 @@
+"""Pages for works lists. Importing a module adds its routes to the blueprint."""
+
+from portal.works.views import (
+    changes,
+    claims,
+    duplicates,
+    exports,
+    invalid_rows,
+    lists,
+    readings,
+    review,
+    uploads,
+)
+from portal.works.views.base import bp
+
+__all__ = [
+    "bp",
+    "changes",
+    "claims",
+    "duplicates",
+    "exports",
+    "invalid_rows",
+    "lists",
+    "readings",
+    "review",
+    "uploads",
+]

@@ -1,0 +1,43 @@
+"""What has changed since the last submission, as a file: at once, or by the worker where lists are long."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from flask import request
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Act, Permission
+from portal.web.access import current_act, language, route
+from portal.works.submissions import changes
+from portal.works.views.base import bp, download, in_campaign, rendered, wait
+
+
+def _file(act: Act, campaign_id: str, **which: Any) -> ResponseReturnValue:
+    here = {"campaign_id": campaign_id, **which}
+    found = db.read(changes.changes, act, **here)
+    listed = () if found is None else found.listed
+    if listed is not None:
+        return download(changes.written(listed, language()), "text/csv", "changes.csv")
+    if request.method == "POST":
+        return wait(db.run(changes.ask, act, **here))
+    return rendered("changes", act, campaign_id, changes=found)
+
+
+@route(bp, "/campaigns/<campaign_id>/works/changes.csv", Permission.works_read, methods=("GET", "POST"))
+def own_changes(campaign_id: str) -> ResponseReturnValue:
+    """How the acting member's list differs from what it has submitted."""
+    act = current_act()
+    return _file(act, **in_campaign(act, campaign_id))
+
+
+@route(
+    bp,
+    "/campaigns/<campaign_id>/works/members/<member_id>/submissions/<submission_id>/changes.csv",
+    Permission.works_read,
+    methods=("GET", "POST"),
+)
+def submitted_changes(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
+    """How a submission differs from the one before."""
+    return _file(current_act(), campaign_id, member_id=member_id, submission_id=submission_id)

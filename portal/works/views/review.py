@@ -1,0 +1,162 @@
+"""What members have submitted: looked at, accepted, returned."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from flask import request
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Permission
+from portal.core.errors import Invalid, NotFound, Problem
+from portal.core.i18n.messages import say, say_n
+from portal.members import service as members
+from portal.web.access import current_act, route
+from portal.web.components.table_view import listing
+from portal.web.components.tables import Slice
+from portal.web.responses import done
+from portal.works import filters, service
+from portal.works.forms import RemarkForm, ReturnForm
+from portal.works.views.base import bp, in_campaign, rendered
+
+UNDER_REVIEW: Final = frozenset({service.ListState.submitted, service.ListState.accepted})
+"""States of a list in which staff can say something to its works."""
+
+
+@route(bp, "/campaigns/<campaign_id>/works/members/<member_id>", Permission.works_read)
+def staff(campaign_id: str, member_id: str) -> ResponseReturnValue:
+    """A member's submissions, for staff to accept or return (and for that member to look at)."""
+    return _review(campaign_id, member_id, ReturnForm())
+
+
+def _review(
+    campaign_id: str, member_id: str, form: ReturnForm, status: int = 200, problems: tuple[Problem, ...] = ()
+) -> ResponseReturnValue:
+    act = current_act()
+    here: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
+    view = db.read(service.works_list, act, **here)
+    history = db.read(service.history, act, **here)
+    wanted = request.args.get("submission") or (history[0].id if history else "")
+    chosen = next((one for one in history if one.id == wanted), None)
+    if wanted and chosen is None:
+        raise NotFound
+    shown = _shown(act, here, chosen) if chosen is not None else {"table": listing(filters.WORKS)}
+    names = db.read(lambda s, _a: members.member_names(s, [member_id]), act).get(member_id)
+    page = rendered(
+        "staff", act, campaign_id, list=view, history=history, chosen=chosen, names=names, form=form,
+        problems=problems, member_id=member_id, **shown,
+    )  # fmt: skip
+    return page, status
+
+
+def _shown(act: Act, here: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
+    """What a page needs to show one submission: its works, the remarks, what has changed."""
+    here = {**here, "submission_id": chosen.id}
+    remarks, earlier = db.read(service.remarks_at, act, **here)
+    answers = {one.place: one for one in earlier if one.place is not None}
+    table = listing(filters.REMARKED if remarks or answers else filters.WORKS)
+    only = sorted(remarks.keys() | answers.keys()) if table.wanted.of("remarks") else None
+    rows = db.read(service.submitted_page, act, **here, **filters.asked(table.wanted), only=only)
+    return {
+        "table": table.of(Slice(rows.rows, rows.page, rows.pages, rows.found)),
+        "rows": rows,
+        "remarks": remarks,
+        "answers": answers,
+        "earlier": earlier,
+        "changes": db.read(service.changes, act, **here),
+    }
+
+
+@route(bp, "/campaigns/<campaign_id>/works/rows/<int:number>/all", Permission.works_read)
+def own_work(campaign_id: str, number: int) -> ResponseReturnValue:
+    """One work of the acting member's own list, with all that is said of it."""
+    act = current_act()
+    one = db.read(service.get_row, act, **in_campaign(act, campaign_id), number=number)
+    return rendered("work", act, campaign_id, one=one, chosen=None)
+
+
+_WORK = "/campaigns/<campaign_id>/works/members/<member_id>/submissions/<submission_id>/works/<int:number>"
+
+
+@route(bp, _WORK, Permission.works_read)
+def submitted_work(campaign_id: str, member_id: str, submission_id: str, number: int) -> ResponseReturnValue:
+    """One submitted work with all that is said of it, and what staff remark."""
+    here = {"campaign_id": campaign_id, "member_id": member_id}
+    return _work(here, submission_id, number)
+
+
+def _work(
+    here: dict[str, str], submission_id: str, number: int, problems: tuple[Problem, ...] = ()
+) -> ResponseReturnValue:
+    act, which = current_act(), {**here, "submission_id": submission_id}
+    one = db.read(service.submitted_work, act, **which, number=number)
+    remarks, earlier = db.read(service.remarks_at, act, **which)
+    history = db.read(service.history, act, **here)
+    remark = remarks.get(number)
+    page = rendered(
+        "work", act, here["campaign_id"], one=one, member_id=here["member_id"], remark=remark,
+        problems=problems, chosen=next(view for view in history if view.id == submission_id),
+        answer=next((was for was in earlier if was.place == number), None),
+        form=RemarkForm(data={"text": remark.text if remark else ""}),
+        reviewed=history[0].id == submission_id and history[0].state in UNDER_REVIEW,
+    )  # fmt: skip
+    return page, 422 if problems else 200
+
+
+@route(bp, f"{_WORK}/remark", Permission.works_return, methods=("POST",))
+def remark(campaign_id: str, member_id: str, submission_id: str, number: int) -> ResponseReturnValue:
+    """Say something to one work; the member reads it when the list is returned."""
+    here, text = {"campaign_id": campaign_id, "member_id": member_id}, request.form.get("text", "")
+    try:
+        db.run(service.remark, current_act(), **here, submission_id=submission_id, number=number, text=text)
+    except Invalid as error:
+        return _work(here, submission_id, number, error.problems)
+    if text.strip():
+        return done(
+            say("The remark is kept. The member reads it when you return the list."), ".staff", **here
+        )
+    return done(say("There is no remark at this work any more."), ".staff", **here)
+
+
+@route(
+    bp,
+    "/campaigns/<campaign_id>/works/members/<member_id>/accept",
+    Permission.works_accept,
+    methods=("POST",),
+)
+def accept(campaign_id: str, member_id: str) -> ResponseReturnValue:
+    """Accept the submission that was on the screen."""
+    here = {"campaign_id": campaign_id, "member_id": member_id}
+    db.run(service.accept, current_act(), **here, submission_id=request.form.get("submission", ""))
+    return done(say("The works list is accepted."), ".staff", **here)
+
+
+@route(bp, "/campaigns/<campaign_id>/works/accept", Permission.works_accept, methods=("POST",))
+def accept_several(campaign_id: str) -> ResponseReturnValue:
+    """Accept the lists that were chosen, as they were on the screen."""
+    db.read(campaigns.get, current_act(), campaign_id)
+    chosen = request.form.getlist("submission")
+    number = db.run(service.accept_several, current_act(), campaign_id=campaign_id, submission_ids=chosen)
+    sentence = say_n("%(n)s works list is accepted.", "%(n)s works lists are accepted.", number)
+    return done(sentence if number else say("Choose at least one list."), ".show", campaign_id=campaign_id)
+
+
+@route(
+    bp,
+    "/campaigns/<campaign_id>/works/members/<member_id>/return",
+    Permission.works_return,
+    methods=("POST",),
+)
+def return_(campaign_id: str, member_id: str) -> ResponseReturnValue:
+    """Return the submission that was on the screen, with a reason or with remarks at its works."""
+    form, here = ReturnForm(), {"campaign_id": campaign_id, "member_id": member_id}
+    if not form.validate_on_submit():
+        return _review(campaign_id, member_id, form, 422)
+    submission_id, reason = request.form.get("submission", ""), form.reason.data or ""
+    try:
+        db.run(service.return_, current_act(), **here, submission_id=submission_id, reason=reason)
+    except Invalid as error:
+        return _review(campaign_id, member_id, form, 422, error.problems)
+    return done(say("The works list is returned; the member gets a message."), ".staff", **here)

@@ -1,0 +1,120 @@
+"""What the API is tried on: the demonstration with one letter out and a second under vote."""
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from wsgiref.simple_server import WSGIRequestHandler, make_server
+
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.api.auth import tokens
+from portal.api.rest.operations import PREFIX, Operation
+from portal.api.rest.scopes import Scope
+from portal.app import create_app
+from portal.config import Settings
+from portal.core.actor import Act, Role, new_id, system_act
+from portal.drafting.composition import brief as briefs
+from portal.drafting.wizard import examples
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.rehearsal import demo, scenario
+from portal.signoffs import service as signoffs
+from tests.application import demo_after_issue
+
+TABLES = {
+    "member_id": "member", "invitation_id": "invitation", "campaign_id": "campaign", "exhibit_id": "exhibit",
+    "submission_id": "works_submission", "letter_id": "letter", "revision_id": "revision", "round_id": "round",
+    "issue_id": "letter_issue", "delivery_id": "delivery", "response_id": "response",
+}  # fmt: skip
+
+
+def now() -> Act:
+    return system_act(datetime.now(UTC))
+
+
+def brief() -> str:
+    return examples.example("brief.toml", now().at.date())
+
+
+def filled(folder: Path, url: str = "") -> Flask:
+    """The application, on SQLite unless *url* names an empty database; that is in use."""
+    url = url or f"sqlite:///{folder / 'rensho.db'}"
+    app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40, demo=True))
+    db.migrate(db.current())
+    campaign_id = demo.fill(now().at, app.extensions["rensho-house"])
+    demo_after_issue.finish(app)
+    act = demo_after_issue._staff(Role.case_manager)
+    revision = scenario.publish_draft(
+        act, campaign_id, briefs.read_toml(brief().encode(), "brief"), "Once more."
+    )
+    db.run(
+        signoffs.open_round, act, letter_id=revision.letter_id, rule="1", deadline=act.at + timedelta(days=3)
+    )
+    return app
+
+
+def column(query: str) -> list:
+    with db.current().read.connect() as connection:
+        return list(connection.scalars(sa.text(query)))
+
+
+def things() -> dict[str, list[str]]:
+    """What may stand for each part of a path, the oldest first."""
+    found = {part: column(f"SELECT id FROM {table} ORDER BY id") for part, table in TABLES.items()}
+    return found | {
+        "reference": column("SELECT reference FROM letter_issue ORDER BY id"),
+        "edition": ["public"],
+    }
+
+
+def address(operation: Operation) -> str:
+    return PREFIX + operation.path.format(**{part: some[0] for part, some in things().items()})
+
+
+def colleague(*roles: Role, member_id: str | None = None) -> Act:
+    """One more of the staff, or of a member."""
+    person = db.run(
+        identity.create_person, now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en"
+    )
+    seat = db.run(
+        members.add_seat, now(), person_id=person.id, member_id=member_id, roles=roles or [Role.case_manager]
+    )
+    return scenario.acting(seat, now().at)
+
+
+def token(act: Act | None = None, **kw) -> tokens.Made:
+    """With every scope, of a new case manager, unless it is said otherwise."""
+    given = {"name": "Statistics", "valid_for": timedelta(days=9), "scopes": list(Scope)} | kw
+    return db.run(tokens.create, act or colleague(), **given)
+
+
+def program(app: Flask, secret: str = ""):
+    client = app.test_client()
+    client.environ_base["HTTP_AUTHORIZATION"] = f"Bearer {secret or token().secret}"
+    return client
+
+
+class _Quiet(WSGIRequestHandler):
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+@contextmanager
+def running(server) -> Iterator[str]:
+    """The address at which *server* answers meanwhile."""
+    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
+    thread.start()
+    try:
+        yield f"http://localhost:{server.server_port}"
+    finally:
+        server.shutdown()
+        thread.join(5)
+        server.server_close()
+
+
+def served(application):
+    return running(make_server("127.0.0.1", 0, application, handler_class=_Quiet))

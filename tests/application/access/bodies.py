@@ -1,0 +1,444 @@
+"""What is sent with a POST so that whoever may do it does it; by endpoint.
+
+A body is that of the own company's thing: sent to another's, it must not be found.
+"""
+
+from __future__ import annotations
+
+import base64
+import io
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime, timedelta
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from portal import db
+from portal.core.actor import Role, new_id, system_act
+from portal.correspondence.escalation import mandates
+from portal.dashboard import member_merge
+from portal.drafting import service as drafting
+from portal.drafting.composition import library
+from portal.drafting.discussion import proposals
+from portal.drafting.docx import writer
+from portal.drafting.wizard import examples
+from portal.drafting.wizard import service as wizard
+from portal.members import service as members
+from portal.privacy import erasure, retention
+from portal.signoffs import service as signoffs
+from portal.signoffs.corrections import service as corrections
+from portal.signoffs.offline import service as offline
+from portal.works import service as works
+from tests.application.access import campaign
+from tests.application.access.world import PASSWORD, World
+
+Body = Mapping[str, Any]
+_SOON = (datetime.now(ZoneInfo("Asia/Tokyo")) + timedelta(days=7)).strftime("%Y-%m-%dT%H:%M")
+_CSV = "作品名,種別\n星空ニュース劇場,テレビ\n"
+_MEMBERS = (
+    "name_en,name_ja,name_kana,category,country\nKaze Works Inc.,風工房株式会社,カゼコウボウ,games,JP\n"
+)
+
+
+def _read(query: Callable[..., Any], **what: Any) -> Any:
+    return db.read(lambda session, act: query(session, act, **what), system_act(datetime.now().astimezone()))
+
+
+def _now() -> str:
+    return datetime.now(ZoneInfo("Asia/Tokyo")).strftime("%Y-%m-%dT%H:%M:%S")
+
+
+def _file(data: str = "text", name: str = "file.csv") -> tuple[io.BytesIO, str]:
+    return io.BytesIO(data.encode()), name
+
+
+def _as_word(made: World) -> bytes:
+    revision = _read(drafting.revision, revision_id=made.things["own"]["revision_id"])
+    return writer.write(revision.document, writer.About(1, revision.number, revision.published_at))
+
+
+def _early(made: World) -> dict[str, str]:
+    own = made.things["own"]
+    return {"campaign_id": own["early_campaign_id"], "member_id": own["member_id"]}
+
+
+def _version(made: World) -> str:
+    return str(_read(works.works_list, **_early(made)).version)
+
+
+def _upload_digest(made: World) -> str:
+    return str(_read(works.preview, **_early(made)).upload.id)
+
+
+def _adapt(made: World) -> Body:
+    _view, now = _read(proposals.now, proposal_id=made.things["own"]["proposal_id"])
+    return {"text": "Words of ours.", "instead_of": now}
+
+
+def _round(made: World, name: str = "round_id") -> signoffs.RoundView:
+    found: signoffs.RoundView = _read(signoffs.get_round, round_id=made.things["own"][name])
+    return found
+
+
+def _extend(made: World) -> Body:
+    now = _round(made).deadline
+    later = (now + timedelta(minutes=5)).astimezone(ZoneInfo("Asia/Tokyo"))
+    return {
+        "deadline": later.strftime("%Y-%m-%dT%H:%M:%S"), "reason": "A holiday.", "shown": now.isoformat(),
+        "despite": later.astimezone(UTC).replace(microsecond=0).isoformat(),
+    }  # fmt: skip
+
+
+def _open_vote(made: World) -> Body:
+    """With the digests that the page of opening shows."""
+    rule = {"kind": "count", "at_least": 1}
+    deadline = datetime.fromisoformat(_SOON).replace(tzinfo=ZoneInfo("Asia/Tokyo"))
+    letter_id, terms = made.things["own"]["letter_id"], signoffs.Terms(deadline)
+    looked = _read(signoffs.outlook, letter_id=letter_id, rule=rule, terms=terms)
+    return {
+        **vars(looked.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
+        "abstentions": "against", "reservations": "count", "deadline": _SOON, "visibility": "nothing",
+        "officers_needed": "1", "open": "yes",
+    }  # fmt: skip
+
+
+def _sign(made: World, name: str = "round_id") -> Body:
+    round_, own = _round(made, name), made.things["own"]
+    given = db.read(
+        lambda session, _act: works.latest_submission(session, own["campaign_id"], own["member_id"]),
+        system_act(datetime.now().astimezone()),
+    )
+    shown = {
+        "revision": round_.revision_digest, "submission": given.digest if given else "",
+        "consents": round_.consent_digest, "frame": round_.frame_digest,
+    }  # fmt: skip
+    return {
+        **shown, "key": new_id(), "decision": "approve", "text": "y", "mandate": "y", "naming": "public",
+        "listing": "public", "corrections": "y",
+    }  # fmt: skip
+
+
+def _record(made: World) -> Body:
+    return {
+        **_sign(made, "heard_round_id"), "name": "Somebody", "office": "Director", "channel": "paper",
+        "at": _now(), "files": _file("They approve.", "note.txt"),
+    }  # fmt: skip
+
+
+def _heard_digest(made: World) -> str:
+    return str(_read(offline.get, heard_id=made.things["own"]["waiting_heard_id"]).digest)
+
+
+def _confirm_heard(made: World) -> Body:
+    return {"shown": _heard_digest(made)}
+
+
+def _lift(made: World) -> Body:
+    stand = db.read(
+        lambda session, act: signoffs.standing(session, made.things["own"]["round_id"], act.at),
+        system_act(datetime.now().astimezone()),
+    )
+    mine = next(
+        one
+        for one in stand.values()
+        if one.reservation and one.reservation.id == made.things["own"]["reservation_id"]
+    )
+    assert mine.reservation is not None
+    return {"shown": mine.reservation.digest}
+
+
+def _correct(made: World) -> Body:
+    round_ = _round(made)
+    texts = campaign.corrected_texts(round_, "A comma.")
+    return {"shown": round_.revision_digest, "reason": "A comma.", "text_en": texts["en"]}
+
+
+def _waiting_correction(made: World) -> Body:
+    one = _read(corrections.waiting, round_id=made.things["own"]["corrected_round_id"])
+    accepted = [finding.key for finding in one.findings]
+    return {
+        "correction": one.id,
+        "shown": one.digest,
+        "accepted": accepted,
+        "reason": "It is right as it is.",
+    }
+
+
+def _countersign(made: World) -> Body:
+    round_ = _round(made, "carried_round_id")
+    return {"revision": round_.revision_digest, "frame": round_.frame_digest}
+
+
+def _edit_text(made: World) -> Body:
+    copy = _read(drafting.working_copy, letter_id=made.things["own"]["letter_id"])
+    return {f"text_{code}": one.text for code, one in copy.items()} | {
+        f"version_{code}": str(one.version) for code, one in copy.items()
+    }
+
+
+_CLAUSE = {
+    "purpose": "law", "jurisdiction": "jp", "tones": "request", "text_en": "This is so.", "citation": "An Act",
+    "source": "The Act", "optional": "yes", "order": "50", "note": "Asked for.",
+}  # fmt: skip
+
+
+def _release(made: World) -> Body:
+    seen = _read(library.history, clause_id=made.things["own"]["clause_id"])
+    return {"do": "release", "shown": seen.newest.clause.digest, "reason": "Read in full."}
+
+
+_MEMBER = {
+    "kind": "company", "name_en": "Kumo Toys Inc.", "name_ja": "くも玩具株式会社", "name_kana": "クモガング",
+    "category": "toys", "country": "JP", "weight": "1",
+}  # fmt: skip
+_CAMPAIGN = {"title_en": "A case", "addressee_en": "Example Labs", "order_rule": "gojuon"}
+_INVITED = {"email": "somebody@company.example", "name": "Somebody", "language": "en"}
+
+
+_PROVIDER = {
+    "name": "Company accounts", "issuer": "https://127.0.0.1:1/new", "client_id": "portal", "secret": "s" * 40,
+    "domains": "new.example", "max_age": "12",
+}  # fmt: skip
+
+
+def _edit_member(made: World) -> Body:
+    from portal.members import service as members
+
+    view = _read(members.get_member, member_id=made.things["own"]["member_id"])
+    return {**_MEMBER, "slug": "company-own", "shown": view.digest}
+
+
+def _edit_association(_made: World) -> Body:
+    from portal.members import service as members
+
+    view = _read(members.find_association)
+    return {
+        "name_en": "Fictional Content Association", "code": "FCA", "address_en": "1 Example Street",
+        "contact": "office@fca.example", "language": "ja", "calendar": "western", "order_rule": "gojuon",
+        "shown": view.digest,
+    }  # fmt: skip
+
+
+def _claim_digest(made: World) -> str:
+    from portal.members import service as members
+
+    return str(_read(members.get_claim, claim_id=made.things["own"]["authority_id"]).digest)
+
+
+def _respond(made: World) -> Body:
+    from portal.correspondence import service as correspondence
+
+    demands = _read(correspondence.demands, issue_id=made.things["own"]["issue_id"])
+    return {"received_at": _now(), "from_text": "Addressee", "summary": "No."} | {
+        f"demand_{one.number}": "refused" for one in demands
+    }
+
+
+_MENDED = {"title": "雲の駅", "kind": "film", "published": "2019", "consent": ""}
+
+
+def _mended(made: World) -> Body:
+    own = made.things["own"]
+    here = {"campaign_id": own["mending_campaign_id"], "member_id": own["member_id"]}
+    return {"version": str(_read(works.works_list, **here).version)}
+
+
+def _brief_version(made: World) -> str:
+    return str(_read(wizard.guided, campaign_id=made.things["own"]["campaign_id"]).version)
+
+
+def _row(made: World) -> Body:
+    return {"version": _version(made), "title": "新しい作品", "kind": "tv", "consent": ""}
+
+
+def _many(_made: World) -> Body:
+    """A list as it is confirmed: with the digest of what its preview shows."""
+    text = "company-own, one@company.example, 一ノ瀬 光"
+    lines, _problems = members.read_invitation_lines(text)
+    plan = _read(members.plan_invitations, lines=lines, roles=[Role.viewer], language="ja")
+    return {
+        "lines": text, "roles": Role.viewer.value, "language": "ja", "confirm": "yes", "shown": plan.digest
+    }  # fmt: skip
+
+
+def _merge(made: World) -> Body:
+    """A company that takes part in nothing is merged into the own one."""
+    kept_id, twin_id = made.things["own"]["member_id"], made.things["own"]["twin_id"]
+    return {"twin": twin_id, "shown": _read(member_merge.plan, kept_id=kept_id, twin_id=twin_id).digest}
+
+
+def _erase(made: World) -> Body:
+    person_id = made.things["own"]["seatless_person_id"]
+    return {"shown": _read(erasure.plan, person_id=person_id).digest}
+
+
+def _periods(_made: World) -> Body:
+    shown = _read(members.find_association).digest
+    return {one.setting: str(one.days) for one in retention.CHOSEN} | {"kept_mails": "400", "shown": shown}
+
+
+Maker = Body | Callable[[World], Body]
+BODIES: Mapping[str, Maker] = {
+    "api.disable": {}, "api.revoke": {},
+    "api.tokens": {"name": "Another", "days": "9", "scopes": "log:read"},
+    "api.calendar": {}, "api.end_feed": {}, "api.replay": {}, "api.webhook": {},
+    "api.exports": {"table": "members", "kind": "csv"},
+    "v1.access_token": {}, "v1.verify": {},
+    "api.webhooks": {"url": "https://hooks.example/other", "kinds": ""},
+    "campaigns.answer": {"answer": "join"},
+    "campaigns.ask": lambda made: {"member": made.things["elsewhere"]["member_id"], "campaign": made.things["own"]["campaign_id"]},
+    "campaigns.edit": _CAMPAIGN,
+    "campaigns.invite": lambda made: {"members": made.things["elsewhere"]["member_id"]},
+    "campaigns.new": _CAMPAIGN,
+    "campaigns.stage": {"stage": "letter"},
+    "correspondence.answer": {"answer": "Thank you."},
+    "notifications.repeat": {},
+    "notifications.repeat_jobs": {},
+    "notifications.dismiss_jobs": {"shown": "0"},
+    "correspondence.confirm": lambda _made: {"at": _now()},
+    "correspondence.dispatch": lambda _made: {"at": _now(), "tracking": "1-2"},
+    "correspondence.fail": lambda _made: {"at": _now(), "note": "Came back."},
+    "correspondence.forward": {},
+    "correspondence.cancel_embargo": {}, "correspondence.case_file": {}, "correspondence.joining": {},
+    "correspondence.follow_up": {"deadline": _SOON[:10]},
+    "correspondence.mandate": {"do": "give"},
+    "correspondence.opinion": lambda made: {
+        "circle": _read(mandates.gate, campaign_id=made.things["own"]["campaign_id"]).circle,
+        "decision": "cleared", "reason": "Their share is small.",
+    },
+    "correspondence.publication": {"until": _SOON},
+    "correspondence.sight": {"sight": "summaries"},
+    "correspondence.supplements": {"kind": "correction", "text_en": "Read 2 for 3."},
+    "correspondence.withdraw_name": {},
+    "correspondence.inquire": {"text": "Our hero."},
+    "correspondence.prepare": {"channel": "courier", "to_text": "1 Model Way"},
+    "correspondence.respond": _respond,
+    "desk.ask_erasure": {},
+    "desk.erase": _erase,
+    "desk.make_tables": {},
+    "desk.merge": _merge,
+    "desk.periods": _periods,
+    "drafting.ask_counsel": {},
+    "drafting.brief_begin": lambda made: {"source": "jp", "version": _brief_version(made)},
+    "drafting.brief_look": lambda made: {"version": _brief_version(made)},
+    "drafting.brief_step": {"jurisdictions": "eu", "version": "1"},
+    "drafting.decide_wording": {"clear": "1", "reason": "It is quoted."},
+    "drafting.decide_clause": _release,
+    "drafting.accept": {}, "drafting.adapt": _adapt, "drafting.decline": {"reason": "It says so above."},
+    "drafting.answer": {"text": "It is the date of the release."}, "drafting.comment": {"text": "Which date?"},
+    "drafting.propose": {"en-text": "Other words."},
+    "drafting.moderate_comment": {"let": "yes"}, "drafting.moderate_proposal": {"let": "yes"},
+    "drafting.resolve": {}, "drafting.reopen": {},
+    "drafting.rules": {"shared": "at_once"},
+    "drafting.withdraw_comment": {}, "drafting.withdraw_proposal": {},
+    "drafting.edit": _edit_text,
+    "drafting.edit_clause": lambda _made: {**_CLAUSE, "after": "0"},
+    "drafting.new_clause": {**_CLAUSE, "id": "jp-another"},
+    "drafting.new": lambda _made: {"text": examples.example("brief.toml", datetime.now(UTC).date())},
+    "drafting.publish": lambda made: {"note": "Clearer.", **_edit_text(made)},
+    "drafting.read": {},
+    "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
+    "drafting.word": lambda made: {"file": (io.BytesIO(_as_word(made)), "letter.docx")},
+    "errands.seen": {}, "errands.stop": {},
+    "evidence.notice": lambda made: {"do": "google", made.things["own"]["exhibit_id"]: "2"},
+    "evidence.several": lambda _made: {
+        **{f"exhibit{n}-file": _file(str(n)) for n in range(1, 5)},
+        "more1-title_en": "Hero", "more1-captured_at": _now(), "more1-file": _file("hero"),
+    },
+    "evidence.new": lambda _made: {"title_en": "Hero", "captured_at": _now(), "file": _file()},
+    "identity.account": {"name": "Person", "language": "en", "calendar": "", "timezone": "", "appearance": ""},
+    "identity.end_session": {},
+    "identity.password": {"old": PASSWORD, "new": "another quiet harbour at night"},
+    "identity.address": {"email": "another@company.example"},
+    "identity.ask_reset": {"email": "nobody@company.example"},
+    "identity.company": {"address": "somebody@own.example"},
+    "identity.company_link": {}, "identity.company_unlink": {},
+    "identity.end_others": {}, "identity.new_address": {}, "identity.reset": {"new": "another quiet harbour at night"},
+    "identity.passkey": {}, "identity.passkey_options": {},
+    "identity.recovery_codes": {}, "identity.recovery_text": {}, "identity.remove_app": {},
+    "identity.remove_passkey": {},
+    "identity.rename_passkey": {"name": "Another"},
+    "identity.second": {}, "identity.second_factor": {},
+    "identity.sign_in": {"email": "nobody@fca.example", "password": "wrong"},
+    "identity.sign_out": {},
+    "demo.sign_in": {"user": "sakura@alliance.example"},
+    "letters.draft": {}, "letters.head": {"no_logo": "y"}, "letters.make_bundle": {},
+    "letters.publish": {}, "letters.reserve": {},
+    "letters.verify": lambda _made: {"file": _file("none at all", "letter.pdf")},
+    "letters.withdraw": {"reason": "It was wrong."},
+    "members.new_association_provider": _PROVIDER, "members.new_provider": _PROVIDER,
+    "members.person": {"do": "disable"},
+    "members.provider": {"do": "disable"},
+    "members.ask_about": {"ask-question": "Who signed it?"},
+    "members.claim_authority": lambda _made: {
+        "kind": "representative", "words": "Representative director", "document_date": "2026-11-01",
+        "files": _file("%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n", "extract.pdf"),
+    },
+    "members.decide": lambda made: {"decide-shown": _claim_digest(made)},
+    "members.evidence": {"more-answer": "The president did."},
+    "members.hand_over": {"email": "successor@company.example", "name": "Successor"},
+    "members.withdraw": {"withdraw-reason": "A mistake."},
+    "members.confirm": {"table": base64.b64encode(_MEMBERS.encode()).decode()},
+    "members.edit": _edit_member,
+    "members.edit_association": _edit_association,
+    "members.import": lambda _made: {"file": _file(_MEMBERS, "members.csv")},
+    "members.invitation": {"answer": "decline", "reason": ""},
+    "members.invite": {**_INVITED, "roles": Role.viewer.value},
+    "members.invite_many": _many,
+    "members.invite_staff": {**_INVITED, "roles": Role.auditor.value},
+    "members.new": _MEMBER,
+    "members.resend": {}, "members.revoke": {}, "members.invite_named": {}, "members.set_aside": {},
+    "members.reminders": {"remind": "no"}, "members.address": {"email": "another@company.example"},
+    "members.seat": {"do": "save", "roles": Role.viewer.value, "authority": "Director"},
+    "members.sisters": lambda made: {"do": "add", "sister": made.things["elsewhere"]["member_id"]},
+    "members.seats": {"seat": "0" * 32},
+    "shell.switch": {"language": "ja"},
+    "policy_reports": {},
+    "signoffs.abandon": {},
+    "signoffs.answer": {"answer": "It is named."},
+    "signoffs.cancel": {"reason": "A mistake."},
+    "signoffs.close": {},
+    "signoffs.confirm_correction": _waiting_correction,
+    "signoffs.correct": _correct,
+    "signoffs.countersign": _countersign,
+    "signoffs.extend": _extend,
+    "signoffs.confirm_heard": _confirm_heard,
+    "signoffs.end_correction": _waiting_correction,
+    "signoffs.leave": {"reason": ""},
+    "signoffs.lift": _lift,
+    "signoffs.object_to": lambda made: {"shown": _round(made, "corrected_round_id").revision_digest},
+    "signoffs.remind": {"all": "yes"},
+    "signoffs.open": _open_vote,
+    "signoffs.refuse": {"refuse-reason": "The name is wrong."},
+    "signoffs.record": _record,
+    "signoffs.send_back": lambda made: {"back-reason": "It is another company.", "back-shown": _heard_digest(made)},
+    "signoffs.sign": _sign,
+    "signoffs.tighten": {"visibility": "nothing"},
+    "signoffs.withdraw": lambda _made: {"key": new_id(), "shown": "undoes"},
+    "works.answer_claim": {"whose": "joint", "share": "1/2"},
+    "works.accept": lambda made: {"submission": made.things["own"]["submission_id"]},
+    "works.accept_several": lambda made: {"submission": made.things["own"]["submission_id"]},
+    "works.confirm": lambda made: {"do": "replace", "shown": _upload_digest(made)},
+    "works.decide_double": lambda made: {"first": "1", "second": "3", "version": _version(made), "do": "two"},
+    "works.delete_row": lambda made: {"version": _version(made)},
+    "works.edit_row": _row,
+    "works.export": {}, "works.export_submission": {},
+    "works.look_for_doubles": {}, "works.mark": {}, "works.new_row": _row,
+    "works.mend": lambda made: {**_mended(made), **_MENDED},
+    "works.paste": {"table": "Title\tYear\nCloud Station\t2019"},
+    "works.read_again": lambda made: {"shown": _upload_digest(made), "head": "0"},
+    "works.remarks": {}, "works.take_out": _mended,
+    "works.own_changes": {}, "works.submitted_changes": {},
+    "works.remark": {"text": "The year?"},
+    "works.readings": lambda made: {"version": _version(made), "work-1": "シンサク"},
+    "works.return": lambda made: {"submission": made.things["own"]["submission_id"], "reason": "A year."},
+    "works.settle": {"reason": "Both said so."},
+    "works.submit": lambda made: {"version": _version(made), "consent": "public"},
+    "works.undo": lambda made: {"version": _version(made)},
+    "works.upload": lambda _made: {"file": _file(_CSV, "works.csv")},
+}  # fmt: skip
+
+
+def body_for(endpoint: str, made: World) -> dict[str, Any]:
+    """The body for a POST to *endpoint*; a new one each time, for files are read once. `KeyError` if none is given."""
+    given = BODIES[endpoint]
+    return dict(given(made) if callable(given) else given)

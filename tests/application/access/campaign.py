@@ -1,0 +1,443 @@
+"""A campaign played so that a thing of every kind, in every state that a page asks for, is there."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from datetime import UTC, date, datetime, timedelta
+from typing import Any
+
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.api.auth import tokens
+from portal.api.rest.scopes import Scope
+from portal.api.webhooks import service as webhooks
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Proof, Role, new_id, system_act
+from portal.core.i18n.messages import say
+from portal.correspondence import service as correspondence
+from portal.correspondence.escalation import mandates
+from portal.correspondence.service import Assessment, Attachment, Channel
+from portal.drafting import service as drafting
+from portal.drafting import visibility
+from portal.drafting.antitrust import holds
+from portal.drafting.composition import brief as briefs
+from portal.drafting.corrections import editable
+from portal.drafting.discussion import comments, policy, proposals
+from portal.drafting.text.edits import Change, ChangeKind
+from portal.drafting.wizard import service as wizard
+from portal.identity import service as identity
+from portal.letters import service as letters
+from portal.members import service as members
+from portal.notifications import mailer
+from portal.rehearsal import scenario
+from portal.signoffs import service as signoffs
+from portal.signoffs.corrections import service as corrections
+from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.validation import Channel as By
+from portal.signoffs.offline.validation import Heard
+from portal.tasks import service as tasks
+from portal.works import service as works
+
+WORKS = "作品名,英題,種別,発表年\n星空ニュース劇場,Starlit News,テレビ,2003\n宙の天気図{n},Weather Map {n},テレビ,2012\n"
+CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
+_BASIS = members.Basis(members.AuthorityKind.representative, "Representative director", date(2026, 11, 1))
+FIXED = frozenset(
+    {"kind", "edition", "file_kind", "level", "step", "section_id", "block_id", "code", "purpose"}
+)
+"""Parts of an address that are a choice, and no id."""
+
+
+@dataclass
+class Played:
+    """Ids by the name that they have in an address: what the campaign shares, and each member's own."""
+
+    shared: dict[str, str] = field(default_factory=dict)
+    of: dict[str, dict[str, str]] = field(default_factory=dict)
+
+
+def played(app: Flask, staff: Act, acts: list[Act], facts: briefs.Brief) -> Played:
+    """A campaign of the members of *acts*, with letters in every state."""
+    house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
+    made = Played()
+    here = scenario.set_up_campaign(staff, facts, [one.member_id or "" for one in acts], "gojuon")
+    made.shared["campaign_id"] = here.id
+    scenario.add_exhibits(staff, house, here.id, facts)
+    for number, act in enumerate(acts):
+        db.run(campaigns.answer, act, campaign_id=here.id, member_id=act.member_id, join=True)
+        given = scenario.give_works(act, here.id, WORKS.format(n=number).encode(), "works.csv")
+        made.of[act.member_id or ""] = {"submission_id": given.id, "number": "1"}
+    made.shared["claim_key"] = db.read(works.claims, staff, campaign_id=here.id)[0].key
+    _other_campaigns(made, staff, acts, facts)
+    _drafting(made, staff, here.id, facts)
+    _discussed(made, staff, acts)
+    _voting(made, staff, acts, here.id, facts)
+    _heard(made, staff, acts, here.id, facts, house)
+    now = [fresh(one) for one in (staff, *acts)]
+    _corrected(made, now[0], now[1:], here.id, facts)
+    _carried(made, now[0], now[1:], here.id, facts)
+    issue = _issued(made, now[0], now[1:], here.id, facts, app)
+    _correspondence(made, now[0], now[1:], issue, house)
+    _people(made, now[0], house)
+    made.shared["exhibit_id"] = _first("exhibit", campaign_id=here.id)
+    worker.drain(datetime.now(UTC))
+    return made
+
+
+def _other_campaigns(made: Played, staff: Act, acts: list[Act], facts: briefs.Brief) -> None:
+    """More of the same members: one whose works lists are being written, one where rows of them wait to be
+    mended, one to which they are asked only."""
+    ids = [one.member_id or "" for one in acts]
+    made.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
+    early = made.shared["early_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
+    mending = made.shared["mending_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
+    for act in acts:
+        _to_mend(act, mending)
+        here = {"campaign_id": early, "member_id": act.member_id}
+        db.run(campaigns.answer, act, **here, join=True)
+        for number in range(2):
+            data = (WORKS + "塩の道,Salt Road,映画,2013\n").format(n=number).encode()
+            kept = db.run(
+                works.keep_upload, act, **here, file_name="works.csv", data=data, result=works.read(data)
+            )
+            if number == 0:  # the second waits for its preview to be confirmed
+                db.run(works.confirm_upload, act, **here, shown=kept.id)
+                version = db.read(works.works_list, act, **here).version
+                db.run(works.delete_row, fresh(act), **here, number=2, shown=version)
+
+
+def _to_mend(act: Act, campaign_id: str) -> None:
+    here = {"campaign_id": campaign_id, "member_id": act.member_id}
+    db.run(campaigns.answer, act, **here, join=True)
+    data = (WORKS.format(n=1) + "雲の駅,,映画,20x1\n").encode()
+    kept = db.run(works.keep_upload, act, **here, file_name="works.csv", data=data, result=works.read(data))
+    db.run(works.confirm_upload, act, **here, shown=kept.id)
+
+
+def fresh(act: Act) -> Act:
+    """The same, now."""
+    at = datetime.now(UTC)
+    return replace(act, at=at, proof=Proof(None, "", at))
+
+
+def _first(table: str, **where: Any) -> str:
+    columns = db.Base.metadata.tables[table].c
+    with db.current().readers() as session:
+        query = sa.select(columns.id).where(*(columns[key] == value for key, value in where.items()))
+        return str(session.scalars(query.order_by(columns.id)).first())
+
+
+def _publish(staff: Act, campaign_id: str, facts: briefs.Brief) -> drafting.RevisionView:
+    return scenario.publish_draft(staff, campaign_id, facts, "First.")
+
+
+def _drafting(made: Played, staff: Act, campaign_id: str, facts: briefs.Brief) -> None:
+    """A letter that has two revisions, and no vote."""
+    first = _publish(staff, campaign_id, facts)
+    _change(staff, first.letter_id, "Soon.")
+    copy = db.read(drafting.working_copy, staff, letter_id=first.letter_id)
+    versions = {code: one.version for code, one in copy.items()}
+    second = db.run(drafting.publish, staff, letter_id=first.letter_id, versions=versions, note="Second.")
+    _change(staff, first.letter_id, "Very soon.")
+    # A brief that is answered to its end, for the next letter.
+    answers = {"brief": facts.as_json(), "version": 0}
+    db.run(wizard.start_again, staff, campaign_id=campaign_id, **answers)
+    about = {"kind": holds.LETTER, "thing_id": first.letter_id, "campaign_id": campaign_id}
+    held = db.run(holds.hold, staff, **about, text="None of us will license.", language="en")
+    assert held is not None
+    made.shared |= {
+        "letter_id": first.letter_id,
+        "since": first.id,
+        "revision_id": second.id,
+        "hold_id": held.id,
+    }
+
+
+def _discussed(made: Played, staff: Act, acts: list[Act]) -> None:
+    """Each member comments on a passage of that letter and proposes other words, for staff and for others."""
+    campaign_id, revision_id = made.shared["campaign_id"], made.shared["revision_id"]
+    db.run(
+        policy.set_rules,
+        staff,
+        campaign_id=campaign_id,
+        shared=visibility.SharedWhen.moderated,
+        named=False,
+    )
+    section = db.read(drafting.revision, staff, revision_id=revision_id).document.sections["en"][0]
+    place = (section.id, section.blocks[0].id)
+    made.shared |= {"section_id": place[0], "block_id": place[1], "code": "en"}
+    change = Change(ChangeKind.reword, place, 0, 0, "Now, ")
+    at = {"revision_id": revision_id, "language": "en"}
+    for act in acts:
+        things = made.of[act.member_id or ""]
+        for name, readers in (
+            ("", visibility.Audience.staff),
+            ("waiting_", visibility.Audience.participants),
+        ):
+            said = db.run(comments.comment, act, **at, place=place, quote="", text="Why?", audience=readers)
+            (wanted,) = db.run(proposals.propose, act, **at, changes=[change], reason="", audience=readers)
+            things |= {f"{name}comment_id": said.id, f"{name}proposal_id": wanted.id}
+        done = db.run(
+            comments.comment,
+            act,
+            **at,
+            place=place,
+            quote="",
+            text="Fine.",
+            audience=visibility.Audience.staff,
+        )
+        db.run(comments.resolve, staff, comment_id=done.id)
+        things["resolved_comment_id"] = done.id
+
+
+def _change(staff: Act, letter_id: str, more: str) -> None:
+    """A sentence more in the longest paragraph of each language."""
+    copy = db.read(drafting.working_copy, staff, letter_id=letter_id)
+    longest = {code: max(one.text.splitlines(), key=len) for code, one in copy.items()}
+    texts = {
+        code: one.text.replace(longest[code], f"{longest[code]} {more}", 1) for code, one in copy.items()
+    }
+    versions = {code: one.version for code, one in copy.items()}
+    db.run(drafting.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
+
+
+def _open(staff: Act, letter_id: str) -> signoffs.RoundView:
+    deadline = datetime.now(UTC) + timedelta(days=14)
+    return db.run(signoffs.open_round, staff, letter_id=letter_id, rule="1", deadline=deadline)
+
+
+def _sign(act: Act, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
+    ballot = db.read(signoffs.ballot, act, round_id=round_id)
+    db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
+    return db.run(
+        signoffs.sign, act, round_id=round_id, decision=decision, shown=scenario.shown(ballot, act), key=new_id(),
+        consents=CONSENTS, **more,
+    )  # fmt: skip
+
+
+def _voting(made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> None:
+    """A letter that is voted on; every member has approved it with a reservation."""
+    revision = _publish(staff, campaign_id, facts)
+    round_ = _open(staff, revision.letter_id)
+    section = next(iter(revision.document.sections.values()))[0].id
+    for act in acts:
+        _sign(
+            act,
+            round_.id,
+            "approve_with_reservation",
+            reservation={"section_id": section, "text": "Name the release."},
+        )
+        own = made.of[act.member_id or ""]
+        signed = _first("signoff", round_id=round_.id, member_id=act.member_id)
+        own |= {"signoff_id": signed, "reservation_id": _first("reservation", signoff_id=signed)}
+    made.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
+
+
+def _heard(
+    made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief, house: Any
+) -> None:
+    """Two letters that are voted on: of one, staff has recorded every answer; of the other, they wait."""
+    colleague = scenario.acting(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
+    for name, confirmed in (("heard_id", True), ("waiting_heard_id", False)):
+        round_ = _open(staff, _publish(staff, campaign_id, facts).letter_id)
+        if confirmed:
+            made.shared["heard_round_id"] = round_.id
+        for act in acts:
+            now, ballot = fresh(staff), db.read(signoffs.ballot, act, round_id=round_.id)
+            entered = db.run(
+                offline.enter, now, round_id=round_.id, member_id=act.member_id or "", decision="approve",
+                heard=Heard("Somebody", "Director", By.telephone, now.at), shown=scenario.shown(ballot, act),
+                uploads=[members.Upload("note.txt", b"They approve.")], files=house.files, key=new_id(),
+                consents=CONSENTS,
+            )  # fmt: skip
+            made.of[act.member_id or ""][name] = entered.id
+            if confirmed:
+                db.run(offline.confirm, fresh(colleague), heard_id=entered.id, shown=entered.digest)
+
+
+def _corrected(made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> None:
+    """A vote whose text was corrected; each member may still object, and another correction waits."""
+    revision = _publish(staff, campaign_id, facts)
+    round_ = _open(staff, revision.letter_id)
+    for act in acts:
+        _sign(act, round_.id, "approve")
+    colleague = replace(staff, person_id=acts[0].person_id)  # whoever proposes does not confirm
+    for reason in ("A comma.", "Another comma."):
+        view = db.read(signoffs.get_round, staff, round_id=round_.id)
+        texts = corrected_texts(view, reason)
+        shown = {"round_id": view.id, "shown": view.revision_digest}
+        one = db.run(corrections.propose, colleague, **shown, texts=texts, reason=reason)
+        if reason == "A comma.":
+            proven = replace(staff, at=datetime.now(UTC))
+            db.run(
+                corrections.confirm, proven, round_id=view.id, correction_id=one.id, shown=one.digest,
+                accepted=[finding.key for finding in one.findings], window=timedelta(days=2),
+            )  # fmt: skip
+    made.shared["corrected_round_id"] = round_.id
+
+
+def corrected_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
+    """The text of a vote with a comma more in its longest English paragraph that is no demand."""
+    texts = db.read(lambda session, _act: editable(session, view.revision_id), system_act(view.opened_at))
+    found = max((one for one in texts["en"].splitlines() if one[:1].isalpha()), key=len)
+    return {"en": texts["en"].replace(found, found.replace(" ", ", ", len(reason) // 8), 1)}
+
+
+def _decided(staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> signoffs.RoundView:
+    revision = _publish(staff, campaign_id, facts)
+    round_ = _open(staff, revision.letter_id)
+    for act in acts:
+        _sign(act, round_.id, "approve")
+    return db.run(signoffs.close_round, staff, round_id=round_.id)
+
+
+def _carried(made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> None:
+    """A letter that waits for the officers, and one that waits to be issued."""
+    made.shared["carried_round_id"] = _decided(staff, acts, campaign_id, facts).id
+    made.shared["countersigned_letter_id"] = _countersigned(staff, acts, campaign_id, facts)
+
+
+def _countersigned(staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> str:
+    round_ = _decided(staff, acts, campaign_id, facts)
+    shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+    db.run(signoffs.countersign, staff, round_id=round_.id, **shown)
+    return round_.letter_id
+
+
+def _issued(
+    made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief, app: Flask
+) -> str:
+    """A letter that is published, and a sealed one that a member could still join; the first one's id."""
+    house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
+    sealed, out = (
+        scenario.issue(staff, _countersigned(staff, who, campaign_id, facts), house, worker)
+        for who in (acts[:1], acts)
+    )
+    db.run(letters.publish, staff, issue_id=out.id)
+    made.shared |= {
+        "sealed_issue_id": sealed.id, "issue_id": out.id, "reference": out.reference,
+        "edition": "public", "file_kind": "letter.pdf", "kind": "csv",
+        "position": "0", "level": "0", "step": "law", "purpose": "statement", "tile": "000.p/1",
+    }  # fmt: skip
+    return out.id
+
+
+def _correspondence(made: Played, staff: Act, acts: list[Act], issue_id: str, house: Any) -> None:
+    """Deliveries in every state, an answer, and an inquiry of each member."""
+    states = ("delivery_id", "dispatched_id", "confirmed_id")
+    for number, name in enumerate(states):
+        one = db.run(correspondence.prepare_delivery, staff, issue_id=issue_id, channel=Channel.courier, to_text="1 Model Way", note="")  # fmt: skip
+        made.shared[name] = one.id
+        if number > 0:
+            db.run(correspondence.dispatch_delivery, staff, delivery_id=one.id, at=staff.at, tracking="1-2")
+        if number > 1:
+            receipt = Attachment("receipt.pdf", house.files.put(b"receipt"))
+            db.run(correspondence.confirm_delivery, staff, delivery_id=one.id, at=staff.at, proof=receipt)
+    demands = db.read(correspondence.demands, staff, issue_id=issue_id)
+    answer = db.run(
+        correspondence.record_response, staff, issue_id=issue_id, received_at=staff.at, from_text="Addressee",
+        summary="In part.", assessed={one.number: Assessment.refused for one in demands},
+        file=Attachment("answer.pdf", house.files.put(b"answer")),
+    )  # fmt: skip
+    made.shared["response_id"] = answer.id
+    for act in acts:
+        raised = db.run(
+            correspondence.raise_inquiry,
+            act,
+            campaign_id=made.shared["campaign_id"],
+            text="Our hero.",
+            url=None,
+            exhibits=[Attachment("clip.mp4", house.files.put(b"clip"))],
+        )
+        made.of[act.member_id or ""]["inquiry_id"] = raised.id
+    db.run(mandates.place_mandate, acts[-1], campaign_id=made.shared["campaign_id"], given=True)
+
+
+def _people(made: Played, staff: Act, house: Any) -> None:
+    """An invitation, a viewer's seat and a claim of authority of each member."""
+    for number, (member_id, own) in enumerate(made.of.items()):
+        key = f"{number}-{made.shared['campaign_id'][-6:]}"
+        own["invitation_id"] = db.run(
+            members.invite, staff, email=f"new-{key}@company.example", name="", roles=[Role.viewer],
+            member_id=member_id, authority="",
+        ).id  # fmt: skip
+        own["named_invitation_id"] = _redirected(staff, member_id, key)
+        own["seat_id"] = _seat_of(member_id, key)
+        own.update(_claim(staff, _seat_of(member_id, f"{key}-claimed"), house))
+
+
+def _redirected(staff: Act, member_id: str, key: str) -> str:
+    """An invitation whose holder, by the link in the mail, has named a colleague."""
+    sent = db.run(
+        members.invite, staff, email=f"away-{key}@company.example", name="", roles=[Role.viewer],
+        member_id=member_id, authority="",
+    )  # fmt: skip
+    message = db.Base.metadata.tables["message"].c
+    with db.current().readers() as session:
+        secret = session.scalar(sa.select(message.secret).where(message.recipient == sent.email))
+    token = mailer.current().decrypt(secret)["path"].rpartition("/")[2]
+    db.run(
+        members.redirect_invitation, system_act(staff.at), token=token, name="Colleague",
+        email=f"colleague-{key}@company.example",
+    )  # fmt: skip
+    return sent.id
+
+
+def _claim(staff: Act, seat_id: str, house: Any) -> dict[str, str]:
+    """A claim that waits for somebody else of the association, with a document."""
+    claim = db.run(
+        members.claim_authority, staff, seat_id=seat_id, basis=_BASIS, files=house.files,
+        uploads=[members.Upload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
+    )  # fmt: skip
+    return {"authority_id": claim.id, "file_id": _first("authority_file", authority_id=claim.id)}
+
+
+def programs(app: Flask, staff: Act, member: Act) -> dict[str, str]:
+    """A token, a member's calendar and a webhook endpoint; last of all, for it would be told of everything."""
+    token = db.run(tokens.create, staff, name="Board", valid_for=timedelta(days=9), scopes=list(Scope))
+    feed = db.run(tokens.subscribe, member)
+    secret = app.extensions["rensho-settings"].secret_key
+    db.run(webhooks.register, staff, url="https://hooks.example/in", kinds=(), secret_key=secret)
+    return {"token_id": token.id, "feed_token": feed.secret, "endpoint_id": _first("webhook_endpoint")}
+
+
+def _seat_of(member_id: str, key: str) -> str:
+    """The seat of somebody who only reads."""
+    system = system_act(datetime.now(UTC))
+    person = db.run(
+        identity.create_person, system, email=f"seat-{key}@company.example", name="Someone", language="en"
+    )
+    return db.run(members.add_seat, system, person_id=person.id, member_id=member_id, roles=[Role.viewer]).id
+
+
+def _staff(name: str) -> members.SeatView:
+    """The seat of one more case manager."""
+    system = system_act(datetime.now(UTC))
+    person = db.run(identity.create_person, system, email=f"{name}@fca.example", name=name, language="en")
+    return db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
+
+
+def errands_of(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
+    """An errand of a person that waits, and one that has made a file."""
+    act = replace(system_act(datetime.now(UTC)), person_id=person_id, member_id=member_id)
+    made = {}
+    for name in ("errand_id", "done_errand_id"):
+        made[name] = db.run(
+            tasks.ask, act, kind="test", key=name, title=say("Read “%(name)s”", name="works.csv"), payload={},
+            steps=(tasks.Step(say("Read the file"), 1),),
+        )  # fmt: skip
+    file = {
+        "digest": app.extensions["rensho-passing"].put(b"made"),
+        "id": made["done_errand_id"],
+        "at": act.at,
+    }
+    table = db.Base.metadata.tables["errand"]
+    with db.transaction() as session:
+        session.execute(
+            sa.update(table).where(table.c.id == file["id"]).values(
+                state="done", ended_at=act.at, said=say("Done.").as_json(), file_digest=file["digest"],
+                file_name="works.csv", file_type="text/csv", file_size=4,
+            )
+        )  # fmt: skip
+    return made

@@ -1,0 +1,350 @@
+"""Two companies, two campaigns, and one thing of every kind for each: what the access matrix is walked in.
+
+``own`` is the company of the personas, ``other`` a company of the same campaign, ``elsewhere`` what belongs to a
+campaign in which the own company is not, ``none`` what does not exist.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, field
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import sqlalchemy as sa
+from flask import Flask, g
+from flask.testing import FlaskClient
+
+from portal import db
+from portal.app import create_app
+from portal.config import Settings
+from portal.core.actor import MEMBER_ROLES, STAFF_ROLES, Act, Role, system_act
+from portal.core.encryption import box
+from portal.drafting.composition import brief as briefs
+from portal.drafting.composition.clauses import library
+from portal.drafting.wizard import examples
+from portal.identity import service as identity
+from portal.letters import letterhead
+from portal.members import service as members
+from portal.rehearsal import inputs, scenario
+from tests.application.access import campaign
+from tests.application.rows import insert
+from tests.support.sessions import begin, vouch
+
+OWNERSHIPS = ("own", "other", "elsewhere", "none")
+MEMBERS_ALONE = tuple(role.value for role in Role if role in MEMBER_ROLES)
+STAFF_ALONE = tuple(role.value for role in Role if role in STAFF_ROLES)
+PERSONAS = ("anonymous", "no seat", "ended seat", "disabled", *MEMBERS_ALONE, *STAFF_ALONE)
+"""Strangers of four kinds, and everybody who holds one role and no other."""
+PASSWORD = scenario.PASSWORD
+NOTHING = "0" * 32
+PERSONAL = ("session_id", "errand_id", "done_errand_id", "passkey_id", "link_id")
+
+
+@dataclass(frozen=True)
+class Persona:
+    """Somebody of the matrix: a person and the seat acted from, as far as there is one."""
+
+    name: str
+    person_id: str | None = None
+    seat_id: str | None = None
+
+
+@dataclass
+class World:
+    """The application and what is in it: ids by ownership and name, and by persona where it is the person's own."""
+
+    app: Flask
+    database: db.Database
+    personas: dict[str, Persona] = field(default_factory=dict)
+    things: dict[str, dict[str, str]] = field(default_factory=dict)
+    personal: dict[str, dict[str, str]] = field(default_factory=dict)
+    cookies: dict[str, str] = field(default_factory=dict)
+
+    def thing(self, persona: str, whose: str, name: str) -> str:
+        """The id that stands for *name* in an address, of *whose* as *persona* sees it."""
+        if name in self.personal[persona] and whose != "none":
+            return self.personal[persona if whose == "own" else "colleague"][name]
+        return self.things[whose][name]
+
+
+@contextmanager
+def world(folder: Path, url: str = "") -> Iterator[World]:
+    """The world, made through the use cases of every room; its database (SQLite, or that at *url*) is in use."""
+    with _opened(folder, url) as made:
+        db.migrate(made.database)
+        _fill(made)
+        _let_in(made)
+        yield made
+
+
+@contextmanager
+def kept_world(folder: Path) -> Iterator[World]:
+    """The world as it was left in *folder*; made there if there is none. Each time with new sessions."""
+    notes = folder / "world.json"
+    if not notes.exists():
+        folder.mkdir(parents=True, exist_ok=True)
+        with world(folder) as made:
+            personas = {name: asdict(one) for name, one in made.personas.items()}
+            notes.write_text(json.dumps([personas, made.things, made.personal]))
+    with _opened(folder) as made:
+        personas, made.things, made.personal = json.loads(notes.read_text())
+        made.personas = {name: Persona(**one) for name, one in personas.items()}
+        _let_in(made)
+        yield made
+
+
+@contextmanager
+def _opened(folder: Path, url: str = "") -> Iterator[World]:
+    """The application on what is in *folder*."""
+    settings = Settings(
+        data_dir=folder,
+        database_url=url or f"sqlite:///{folder / 'rensho.db'}",
+        secret_key="s" * 40,
+        demo=True,
+    )
+    app = create_app(settings)
+    app.testing = True
+    app.extensions["csrf"].protect = _take_any_form  # the forms' token has tests of its own
+    vouch(app)  # that binding acts ask for a proof has tests of its own
+    made = World(app, db.current())
+    try:
+        yield made
+    finally:
+        db.use(None)
+        made.database.dispose()
+
+
+def _let_in(made: World) -> None:
+    """Everybody who can be is signed in."""
+    made.cookies = {
+        name: _cookie(made, persona) for name, persona in made.personas.items() if persona.person_id
+    }
+
+
+def _take_any_form(**_options: bool) -> None:
+    g.csrf_valid = True
+
+
+def sign_in(made: World, name: str) -> FlaskClient:
+    """A browser in which the persona is signed in: each time a new one, with the same session."""
+    client = made.app.test_client()
+    if made.personas[name].person_id is not None:
+        client.set_cookie("rensho", made.cookies[name])
+    return client
+
+
+def _cookie(made: World, persona: Persona) -> str:
+    signer = made.app.session_interface.get_signing_serializer(made.app)  # type: ignore[attr-defined]
+    return str(signer.dumps({"_user_id": _session(persona).token, "_fresh": True}))
+
+
+def _session(persona: Persona) -> identity.Entered:
+    assert persona.person_id is not None
+    disabled = persona.name == "disabled"
+    if disabled:
+        _set_disabled(persona.person_id, None)
+    entered = begin(persona.person_id, persona.seat_id)
+    if disabled:
+        _set_disabled(persona.person_id, datetime.now(UTC))
+    return entered
+
+
+def _set_disabled(person_id: str, at: datetime | None) -> None:
+    person = db.Base.metadata.tables["person"]
+    with db.transaction() as session:
+        session.execute(sa.update(person).where(person.c.id == person_id).values(disabled_at=at))
+
+
+# --- filling --------------------------------------------------------------------------------------
+
+
+def _fill(made: World) -> None:
+    begin = datetime.now(UTC) - timedelta(days=20)
+    system = system_act(begin)
+    db.run(
+        members.set_association,
+        system,
+        names={"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"},
+        code="FCA",
+        address={"en": ["1 Example Street"], "ja": ["東京都架空区一丁目"]},
+        contact="office@fca.example",
+    )
+    pictures = {part: (inputs.EXAMPLE / f"{part}.png").read_bytes() for part in letterhead.SIZES}
+    files = made.app.extensions["rensho-house"].files
+    db.run(letterhead.change, system, given=pictures, removed=frozenset(), files=files)
+    staff = scenario.acting(_seat(system, None, "staff", sorted(STAFF_ROLES)), begin)
+    companies = {
+        name: _company(staff, name, number) for number, name in enumerate(("own", "other", "elsewhere"), 1)
+    }
+    acting = {
+        name: scenario.acting(_seat(system, member_id, name, sorted(MEMBER_ROLES)), begin)
+        for name, member_id in companies.items()
+    }
+    _people(made, system, companies["own"])
+    facts = briefs.read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
+    here = campaign.played(made.app, staff, [acting["own"], acting["other"]], facts)
+    there = campaign.played(made.app, staff, [acting["other"], acting["elsewhere"]], facts)
+    made.things = {
+        "own": {**here.shared, **here.of[companies["own"]], "member_id": companies["own"]},
+        "other": {**here.shared, **here.of[companies["other"]], "member_id": companies["other"]},
+        "elsewhere": {
+            **there.shared,
+            **there.of[companies["elsewhere"]],
+            "member_id": companies["elsewhere"],
+        },
+    }
+    for whose in ("own", "other", "elsewhere"):
+        things = made.things[whose]
+        things["provider_id"] = _provider(things["member_id"], whose)
+        things["person_id"] = _person_of(things["seat_id"])
+        things["seatless_person_id"] = _seatless(system, whose)
+        things["mailed_token"] = "no-such-token"
+    made.things["own"]["twin_id"] = _company(staff, "twin", 4)  # takes part in nothing
+    fixed = {**_files(made), **campaign.programs(made.app, campaign.fresh(staff), acting["own"])}
+    for whose in ("own", "other", "elsewhere"):
+        made.things[whose] |= fixed
+    made.things["own"]["token"], made.things["other"]["token"] = _tokens(made, here)
+    made.things["none"] = {
+        name: "4242" if value.isdigit() else "NONE-2000-0001" if name == "reference" else NOTHING
+        for name, value in made.things["own"].items()
+    }
+    made.things["none"] |= {
+        name: value for name, value in made.things["own"].items() if name in campaign.FIXED
+    }
+    _personal(made)
+
+
+def _files(made: World) -> dict[str, str]:
+    """Parts of addresses of files: of the log, of static files, of the inbox."""
+    outbox = made.app.extensions["rensho-settings"].outbox_dir
+    return {
+        "position": "0", "level": "0", "step": "law", "tile": "000.p/1", "filename": "vendor/VENDOR.toml", "figure": "quorum",
+        "name": min(made.app.extensions["rensho-assets"]), "message_id": min(outbox.glob("*.eml")).stem,
+        "clause_id": next(one.id for one in library() if one.verified_on is None), "outgoing_id": _returned(),
+    }  # fmt: skip
+
+
+def _returned() -> str:
+    """A message that did not arrive."""
+    with db.transaction() as session:
+        query = "SELECT max(id) FROM message WHERE template = 'campaigns/invited' AND state = 'sent'"
+        message_id = str(session.scalar(sa.text(query)))
+        bounced = "UPDATE message SET state = 'bounced', last_error = '550 no such mailbox' WHERE id = :id"
+        session.execute(sa.text(bounced), {"id": message_id})
+    return message_id
+
+
+def _tokens(made: World, here: campaign.Played) -> tuple[str, str]:
+    """The tokens in the links of the two invitations of a campaign, as they were mailed."""
+    mailed = scenario._tokens_mailed(made.app.extensions["rensho-settings"].outbox_dir)
+    key = here.shared["campaign_id"][-6:]
+    first, second = (mailed[f"new-{number}-{key}@company.example"][-1] for number in range(2))
+    return first, second
+
+
+def _company(staff: Act, name: str, number: int) -> str:
+    row = members.MemberRow(
+        names={"en": f"Company {name}, Inc.", "ja": f"株式会社第{number}社"},
+        reading=f"ダイ{'アイウエ'[number - 1]}",
+        category="publishing",
+        slug=f"company-{name}",
+        contact_email=f"legal@{name}.example",
+    )
+    return db.run(members.create_member, staff, row=row).id
+
+
+def _seatless(system: Act, name: str) -> str:
+    """Somebody who acts for nobody any more, and may be erased."""
+    return db.run(
+        identity.create_person, system, email=f"gone@{name}.example", name=f"Gone {name}", language="en"
+    ).id
+
+
+def _seat(system: Act, member_id: str | None, name: str, roles: Iterable[Role]) -> members.SeatView:
+    person = db.run(
+        identity.create_person,
+        system,
+        email=f"{name.replace(' ', '-').replace('_', '-')}@{'fca' if member_id is None else 'company'}.example",
+        name=f"Person {name}",
+        language="en",
+        password=PASSWORD,
+    )
+    return db.run(
+        members.add_seat,
+        system,
+        person_id=person.id,
+        member_id=member_id,
+        roles=list(roles),
+        title={"en": "Director"},
+        authority="Director",
+    )
+
+
+def _people(made: World, system: Act, own: str) -> None:
+    """Everybody of `PERSONAS`, and a colleague whose personal things are not theirs."""
+    made.personas["anonymous"] = Persona("anonymous")
+    for name in ("no seat", "ended seat", "disabled", *MEMBERS_ALONE, "colleague"):
+        roles = [Role(name)] if name in MEMBERS_ALONE else [Role.viewer]
+        seat = _seat(system, own, name, roles)
+        made.personas[name] = Persona(name, seat.person_id, None if name == "no seat" else seat.id)
+        if name in {"no seat", "ended seat"}:
+            db.run(members.end_seat, system, seat_id=seat.id)
+    for name in STAFF_ALONE:
+        seat = _seat(system, None, name, [Role(name)])
+        made.personas[name] = Persona(name, seat.person_id, seat.id)
+
+
+def _personal(made: World) -> None:
+    """Sessions and errands: each person's own, whatever the company."""
+    for name, persona in made.personas.items():
+        made.personal[name] = dict.fromkeys(PERSONAL, NOTHING)
+        if persona.person_id is not None:
+            made.personal[name] = {
+                "session_id": _session(persona).session_id,
+                "passkey_id": _passkey(persona.person_id),
+                "link_id": _link(made.things["own"]["provider_id"], persona.person_id),
+                **campaign.errands_of(made.app, persona.person_id, _member_of(persona.seat_id)),
+            }
+    nothing = dict.fromkeys(PERSONAL, NOTHING)
+    for things in made.things.values():
+        things.update(nothing)
+
+
+def _provider(member_id: str, name: str) -> str:
+    """A company's identity provider; nobody answers at its address."""
+    with db.transaction() as session:
+        made = insert(
+            session, "oidc_provider", member_id=member_id, name=name, issuer=f"https://127.0.0.1:1/{name}",
+            domains=[f"{name}.example"], disabled_at=None,
+            secret=box("s" * 40, "oidc").encrypt(b"secret"),
+        )  # fmt: skip
+        return str(made["id"])
+
+
+def _link(provider_id: str, person_id: str) -> str:
+    with db.transaction() as session:
+        made = insert(
+            session, "oidc_identity", provider_id=provider_id, person_id=person_id, issuer="https://127.0.0.1:1/own",
+            subject=person_id,
+        )  # fmt: skip
+        return str(made["id"])
+
+
+def _passkey(person_id: str) -> str:
+    with db.transaction() as session:
+        return str(insert(session, "passkey", person_id=person_id, name="Mine", revoked_at=None)["id"])
+
+
+def _person_of(seat_id: str) -> str:
+    seat = db.Base.metadata.tables["seat"]
+    with db.current().readers() as session:
+        return str(session.scalar(sa.select(seat.c.person_id).where(seat.c.id == seat_id)))
+
+
+def _member_of(seat_id: str | None) -> str | None:
+    seat = db.Base.metadata.tables["seat"]
+    with db.current().readers() as session:
+        return session.scalar(sa.select(seat.c.member_id).where(seat.c.id == seat_id))

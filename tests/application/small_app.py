@@ -1,0 +1,81 @@
+"""The whole application on an empty database, for tests of one room's pages; quicker than the demonstration."""
+
+import re
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from pathlib import Path
+
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.app import create_app
+from portal.config import Settings
+from portal.core.actor import Act, new_id, system_act
+from portal.members.authority_rules import AuthorityKind
+from portal.members.models import AuthorityState
+from tests.application.html_checks import ProofingClient
+from tests.application.rows import insert
+from tests.support.sessions import client_for, vouch
+
+
+@contextmanager
+def small_app(folder: Path, on: db.Database | Path, **settings) -> Iterator[Flask]:
+    """An application *on* a database, or on a copy of an SQLite file, which is in use; every page is proofed."""
+    if isinstance(on, Path):
+        on = db.Database(f"sqlite:///{shutil.copyfile(on, folder / 'rensho.db')}")
+    app = create_app(Settings(data_dir=folder, database_url=on.url, secret_key="s" * 40, **settings))
+    app.testing = True
+    app.test_client_class = ProofingClient
+    vouch(app)
+    db.current().dispose()
+    db.use(on)
+    yield app
+    db.use(None)
+    on.dispose()
+
+
+def seated(app: Flask, act: Act) -> ProofingClient:
+    """A browser in which the person of *act* (a row that exists) has just signed in, acting as it does."""
+    seat_id = new_id()
+    roles = sorted(role.value for role in act.roles)
+    now = datetime.now(UTC)
+    name = sa.text("SELECT name FROM person WHERE id = :id")
+
+    def sit(session, _act):
+        insert(
+            session,
+            "seat",
+            id=seat_id,
+            person_id=act.person_id,
+            member_id=act.member_id,
+            roles=roles,
+            title={},
+        )
+        insert(
+            session, "authority", seat_id=seat_id, kind=AuthorityKind.stated, state=AuthorityState.verified, vouched=True,
+            basis="Director", verified_at=now, verified_name=session.scalar(name, {"id": act.person_id}),
+        )  # fmt: skip
+
+    db.run(sit, act)
+    client: ProofingClient = client_for(app, act.person_id, seat_id)
+    return client
+
+
+def client_of(app: Flask, act: Act) -> ProofingClient:
+    """A browser in which the person of *act* has just signed in, acting from the seat that is there already."""
+    now = system_act(datetime.now(UTC))
+    mine = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
+    seat_id = db.read(lambda session, _act: session.scalar(mine, {"person": act.person_id}), now)
+    client: ProofingClient = client_for(app, act.person_id, seat_id)
+    return client
+
+
+def submit(client: ProofingClient, address: str, *, on: str | None = None, **fields):
+    """POST *fields* to *address* with the form token of the page *on* (default: the same address)."""
+    html = client.get(on or address).text
+    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', html)
+    assert token is not None, f"no form on {on or address}"
+    return client.post(address, data={"csrf_token": token.group(1), **fields})

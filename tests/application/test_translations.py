@@ -1,0 +1,120 @@
+"""Every text of the portal is there in Japanese too; and the check that says so notices what is missing."""
+
+import io
+from pathlib import Path
+
+import pytest
+from babel.messages.catalog import Catalog
+from babel.messages.pofile import read_po
+
+from portal.config import ROOT
+from tests.devtools import translations
+
+
+def test_every_text_is_translated(capsys: pytest.CaptureFixture[str]) -> None:
+    status = translations.main([])
+    assert status == 0, capsys.readouterr().out[-4000:]
+
+
+def test_texts_are_found_where_they_stand() -> None:
+    found = translations.texts()
+    assert len(found) > 100
+    places = {name.split("/")[0] for message in found for name, _line in message.locations}
+    assert places == {"portal", "templates"}
+    assert found.get("Published letters") is not None  # a template
+    assert found.get("It cannot have arrived before it left.") is not None  # a sentence
+    assert found.get("To whom and where") is not None  # a label
+
+
+@pytest.mark.parametrize(
+    ("po", "wrong"),
+    [
+        ('msgid "Sign %(name)s"\nmsgstr "%(name)sの署名"\n', 0),
+        ("", 1),
+        ('msgid "Sign %(name)s"\nmsgstr ""\n', 1),
+        ('#, fuzzy\nmsgid "Sign %(name)s"\nmsgstr "%(name)sの署名"\n', 1),
+        ('msgid "Sign %(name)s"\nmsgstr "署名"\n', 1),
+        ('msgid "Sign %(name)s"\nmsgstr "%(nmae)sの署名"\n', 1),
+    ],
+)
+def test_what_is_missing_is_noticed(po: str, wrong: int) -> None:
+    wanted = Catalog()
+    wanted.add("Sign %(name)s", locations=[("portal/x.py", 1)])
+    assert len(translations.missing(wanted, read_po(io.StringIO(po), locale="ja"))) == wrong
+
+
+def test_plurals() -> None:
+    wanted = Catalog()
+    wanted.add(("%(n)s work", "%(n)s works"), locations=[("portal/x.py", 1)])
+    one = 'msgid "%(n)s work"\nmsgid_plural "%(n)s works"\nmsgstr[0] "{}"\n'
+    assert translations.missing(wanted, read_po(io.StringIO(one.format("%(n)s作品")), locale="ja")) == []
+    assert len(translations.missing(wanted, read_po(io.StringIO(one.format("")), locale="ja"))) == 1
+
+
+def test_each_plural_form_of_the_language_is_needed():
+    wanted = Catalog()
+    wanted.add(("%(n)s work", "%(n)s works"), locations=[("portal/x.py", 1)])
+    po = (
+        'msgid ""\nmsgstr "Plural-Forms: nplurals=3; plural=n==1?0:n<5?1:2;\\n"\n\n'
+        'msgid "%(n)s work"\nmsgid_plural "%(n)s works"\nmsgstr[0] "%(n)s dzieło"\nmsgstr[1] "%(n)s dzieła"\n'
+    )
+    assert len(translations.missing(wanted, read_po(io.StringIO(po)))) == 1
+    whole = read_po(io.StringIO(po + 'msgstr[2] "%(n)s dzieł"\n'))
+    assert translations.missing(wanted, whole) == []
+
+
+def test_only_a_catalogue_that_promises_all_must_have_all(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert translations.main(["--collect", "fr"], tmp_path) == 0
+    assert "fr: 0 of" in capsys.readouterr().out
+    path = translations.catalogue("fr", tmp_path)
+    po = path.read_text(encoding="utf-8")
+    assert "nplurals=2; plural=(n > 1);" in po
+    wrong = po.replace('msgid "Home"\nmsgstr ""', 'msgid "Home"\nmsgstr "Accueil %(name)s"')
+    assert wrong != po
+    path.write_text(wrong.replace('msgid "Campaigns"\nmsgstr ""', 'msgid "Campaigns"\nmsgstr "Dossiers"'))
+    assert translations.main([], tmp_path) == 0  # a text without places may say what it likes
+    assert "fr: 2 of" in capsys.readouterr().out
+    path.write_text(
+        po.replace('"Language: fr\\n"', '"Language: fr\\n"\n"X-Complete: yes\\n"'), encoding="utf-8"
+    )
+    assert translations.main([], tmp_path) == 1
+    assert "not translated: Home" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("other", "term"),
+    [
+        ("重み", "議決権数"),
+        ("投票", "承認手続"),
+        ("催促", "再通知"),
+        ("督促", "再通知"),
+        ("リマインド", "再通知"),
+    ],
+)
+def test_japanese_has_one_term_for_one_thing(other: str, term: str) -> None:
+    """Lawyers take two words for two things."""
+    texts = {"messages.po": translations.catalogue("ja").read_text(encoding="utf-8")}
+    texts |= {
+        one.name: one.read_text(encoding="utf-8") for one in (ROOT / "portal/help/texts").glob("*.ja.*")
+    }
+    texts |= {one.name: one.read_text(encoding="utf-8") for one in (ROOT / "portal").rglob("*_words.py")}
+    assert len(texts) > 5
+    lines = [(name, line) for name, text in texts.items() for line in text.splitlines() if other in line]
+    assert not lines, f"here it is {term}"
+
+
+@pytest.mark.parametrize("staff", ["entered", "confirmed"])
+def test_the_associations_own_people_have_no_honorific_towards_members(staff: str) -> None:
+    """敬語: one's own people are not raised before outsiders."""
+    text = translations.catalogue("ja").read_text(encoding="utf-8")
+    assert f"%({staff})sが" in text
+    for honorific in ("様", " 様", "さん", "氏"):
+        assert f"%({staff})s{honorific}" not in text
+
+
+def test_japanese_promises_all() -> None:
+    """English is the source; Japanese is the other language that the portal is made for."""
+    assert "ja" in translations.languages()
+    assert translations.promises_all(translations.catalogue("ja").read_bytes())

@@ -1,0 +1,57 @@
+"""On the way down works keep what could be said of them before, in the form in which it was said."""
+
+import json
+from fractions import Fraction
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.works.fields.identifiers import check
+from portal.works.fields.work import CoOwner, WorkRow
+from tests.application.rows import insert
+from tests.application.test_migrations import VERSIONS, empty, postgres_cluster
+from tests.works.sample_lists import set_stage
+
+__all__ = ["empty", "postgres_cluster"]
+
+FULL = WorkRow(
+    "霧",
+    code="1",
+    identifiers=(check("isbn", "9784088725093"), check("wikidata", "Q42"), check("doi", "10.1000/x")),
+    co_owners=(CoOwner("Harbour [East], Inc."), CoOwner("朝霧", Fraction(1, 3), agrees=True)),
+)
+PLAIN = WorkRow("海", code="2", identifiers=(check("isbn", "9784063842760"),), co_owners=(CoOwner("朝霧"),))
+
+
+def _let_a_file_wait(session, _act):
+    insert(session, "works_upload", upload_id="waits")
+    insert(session, "works_staged_row", upload_id="waits", kind="tv")
+
+
+def test_what_cannot_be_read_any_more_is_said_as_before(empty):
+    db.migrate(empty)
+    stage = set_stage()
+    stage.give(stage.one, FULL, PLAIN)
+    stage.fill(stage.other, FULL, PLAIN)
+    stage.fill(stage.other, PLAIN)  # the two are kept aside, to undo this
+    db.run(_let_a_file_wait, stage.staff)
+    (here,) = (path for path in VERSIONS if path.stem.endswith("works_in_full"))
+    db.migrate(empty, VERSIONS[VERSIONS.index(here) - 1].name[:4], down=True)
+    full = (
+        [["isbn", "978-4-08-872509-3", True], ["doi", "10.1000/x", False]],
+        ["Harbour [East], Inc.", "朝霧"],
+    )
+    plain = [["isbn", PLAIN.identifiers[0].value, True]], ["朝霧"]
+    with empty.write.connect() as connection:
+        for table, expected in (
+            ("works_row", [full, plain, plain]),
+            ("works_submitted_row", [full, plain]),
+            ("works_staged_row", [full, plain]),
+        ):
+            query = f"SELECT identifiers, co_owners FROM {table} ORDER BY code"
+            rows = connection.execute(sa.text(query)).all()
+            assert [tuple(map(json.loads, row)) for row in rows] == expected, table
+        assert connection.scalar(sa.text("SELECT count(*) FROM works_upload")) == 0
+        with pytest.raises(sa.exc.DBAPIError, match="append-only"):
+            connection.execute(sa.text("UPDATE works_submitted_row SET url = ''"))

@@ -1,0 +1,83 @@
+"""Run in a copy of the portal in which catalogues were put: what it speaks, as JSON.
+
+``python -m tests.application.third_language FOLDER`` with the copy as working directory.
+"""
+
+import json
+import re
+import sys
+from datetime import UTC, datetime
+from pathlib import Path
+
+from tests.support.sessions import begin
+
+
+def main(folder: Path) -> None:
+    from portal import db
+    from portal.app import create_app
+    from portal.cli.base import get_terminal_language
+    from portal.config import Settings
+    from portal.core.actor import system_act
+    from portal.core.i18n.dates import Style, write_day
+    from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS, say, say_n
+    from portal.identity import service as identity
+    from portal.notifications import delivery, mailer
+
+    app = create_app(
+        Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40)
+    )
+    app.testing = True
+    db.migrate(db.current())
+    act = system_act(datetime.now(UTC))
+    person = db.run(
+        identity.create_person,
+        act,
+        email="a@b.example",
+        name="A",
+        language="ar",
+        password="four ginkgo leaves on my desk",
+    )
+    token = begin(person.id).token
+    client = app.test_client()
+    pages = {}
+    for tag in LANGUAGES:
+        html = client.get("/verify", headers={"Accept-Language": tag}).get_data(as_text=True)
+        pages[tag] = html
+    with client.session_transaction() as cookie:
+        cookie["_user_id"], cookie["_fresh"] = token, True
+    account = client.get("/account").get_data(as_text=True)
+    token_of_form = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', account)
+    assert token_of_form is not None
+    client.post("/language", data={"csrf_token": token_of_form.group(1), "language": "pt-BR"})
+    values = {
+        "member": {"en": "M"}, "reader": "R", "subject": {"en": "S"}, "revision": 1, "revision_digest": "d",
+        "round_id": "r", "deadline": "2026-12-18T08:00:00Z",
+    }  # fmt: skip
+    works = ["%(n)s work submitted.", "%(n)s works submitted."]
+    json.dump(
+        {
+            "folder": str(TRANSLATIONS),
+            "languages": LANGUAGES,
+            "terminal": get_terminal_language(),
+            "person": person.language,
+            "switched": db.read(lambda s, _a: identity.people(s, [person.id])[person.id].language, act),
+            "pages": pages,
+            "account": account,
+            "plurals": {
+                tag: [say_n(*works, n).render(tag) for n in (0, 1, 2, 5, 11, 100)] for tag in LANGUAGES
+            },
+            "home": {tag: say("Home").render(tag) for tag in LANGUAGES},
+            "day": {
+                tag: write_day(datetime(2026, 11, 26, tzinfo=UTC).date(), Style(tag)) for tag in LANGUAGES
+            },
+            "mail": {
+                tag: delivery.written("signoffs/opened", tag, values, mailer.current())[0]
+                for tag in LANGUAGES
+            },
+        },
+        sys.stdout,
+    )
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))

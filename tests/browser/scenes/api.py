@@ -1,0 +1,25 @@
+"""What programs are given: a token, and a webhook whose calls went well and badly."""
+
+from portal import db
+from portal.api.webhooks import delivery
+from portal.api.webhooks import service as webhooks
+from portal.core.actor import Role
+from tests.api.scenario import token
+from tests.browser.scenes.director import Director, staff
+
+
+def a_token_and_a_webhook(director: Director) -> None:
+    """The endpoint asks for entries that there never are, so nobody is called."""
+    act, secrets = staff(Role.administrator), director.site.app.extensions["rensho-settings"].secrets
+    token(act, client=True)
+    db.run(webhooks.register, act, url="https://hooks.example/in", kinds=("none:",), secret_key=secrets)
+    endpoint = db.read(webhooks.endpoints, act)[0].id
+    for position, status in enumerate((204, 500)):
+        payload = {"endpoint": endpoint, "position": position, "tried": len(delivery.RETRIES)}
+        db.run(delivery._note_attempt, act, payload=payload, status=status, detail="")
+    director.stages(
+        "sakura",
+        lambda walker: [
+            walker.opens(f"/api/{page}") for page in ("tokens", "webhooks", f"webhooks/{endpoint}")
+        ],
+    )

@@ -1,0 +1,98 @@
+"""How a scene is brought about: whose browser, what is done in a page, and that what comes of it is looked at."""
+
+import sqlite3
+from collections.abc import Callable
+from pathlib import Path
+
+from playwright.sync_api import Browser, Page
+
+from portal.core.actor import Act, Role
+from tests.application import demo_after_issue
+from tests.browser.site import Site
+from tests.browser.walk import Known, Seen, Walker, walker
+
+
+class Director:
+    """Brings scenes about in one portal, at browsers in which it speaks *language*."""
+
+    def __init__(self, browser: Browser, site: Site, language: str, seen: Seen, axe: str | None) -> None:
+        self.browser, self.site, self.language, self.seen, self.axe = browser, site, language, seen, axe
+        self.looked_at: Known = {}
+
+    def stages(self, who: str, scene: Callable[[Walker], None]) -> None:
+        """Play *scene* at a browser of *who*."""
+        visitor = self.site.visitors[who]
+        with walker(self.browser, self.site, self.seen, visitor, self.language, self.axe) as one:
+            scene(one)
+
+    def ids(self, table: str, where: str = "1=1") -> list[str]:
+        with sqlite3.connect(self.site.folder / "rensho.db", timeout=10) as database:
+            return [row[0] for row in database.execute(f"SELECT id FROM {table} WHERE {where} ORDER BY id")]
+
+    def acting(self, who: str) -> Act:
+        """An act of this visitor, who can sign for a member, proven for whatever it is."""
+        person_id = self.site.visitors[who].person_id
+        return next(one for one in demo_after_issue._signatories() if one.person_id == person_id)
+
+    def member_of(self, who: str) -> str:
+        """The member for which this visitor acts."""
+        return self.acting(who).member_id or ""
+
+
+def arrives(one: Walker, act: Callable[[], object], name: str, *, status: int | None = None) -> None:
+    """Do *act*, wait for the page that comes of it, look at it."""
+    one.listener.start(one.where(name), name)
+    with one.page.expect_navigation(wait_until="load") as coming:
+        act()
+    response = coming.value
+    if response is not None:
+        one.seen.statuses.add(response.status)
+        assert status in {None, response.status}, f"{one.where(name)}: {response.status}, not {status}"
+    one.looks(name)
+
+
+_SEND = """([number, empty]) => {
+  const form = [...document.querySelectorAll("main form")][number];
+  form.noValidate = true;
+  if (empty) for (const one of form.elements) {
+    if (["hidden", "submit", "button"].includes(one.type) || one.localName === "fieldset") continue;
+    if (one.type === "checkbox" || one.type === "radio") one.checked = false;
+    else if (one.localName !== "select") one.value = "";
+  }
+  form.requestSubmit();
+}"""
+
+
+ASKING = """() => [...document.querySelectorAll("main form")].map((form) =>
+  form.method === "post" && [...form.elements].some((one) => one.required && !["hidden", "select-one"].includes(one.type))
+    ? form.action : "")"""
+
+
+def send(page: Page, number: int = 0, *, empty: bool = False) -> Callable[[], None]:
+    return lambda: page.evaluate(_SEND, [number, empty])
+
+
+def with_a_file(page: Page, name: str, data: bytes | Path) -> Callable[[], None]:
+    """Choose a file and send its form; a large one is given by its *data*'s place on disk."""
+    given = data if isinstance(data, Path) else {"name": name, "mimeType": "text/plain", "buffer": data}
+
+    def give() -> None:
+        page.set_input_files("main input[type=file]", given)
+        number = page.evaluate(
+            "() => [...document.querySelectorAll('main form')].findIndex((form) => form.querySelector('input[type=file]'))"
+        )
+        send(page, number)()
+
+    return give
+
+
+def change(page: Page, name: str, value: str) -> None:
+    """Give a hidden field of every form another value, as if the page were an old one."""
+    page.evaluate(
+        "([name, value]) => { for (const one of document.querySelectorAll(`[name=${name}]`)) one.value = value }",
+        [name, value],
+    )
+
+
+def staff(role: Role) -> Act:
+    return demo_after_issue._staff(role)

@@ -1,0 +1,37 @@
+"""Categories as people read them."""
+
+import pytest
+
+from portal.core.i18n.categories import _KNOWN, category_words
+
+
+@pytest.mark.parametrize(
+    ("typed", "english", "japanese"),
+    [
+        ("publishing", "publishing", "出版"),
+        ("Publishing", "publishing", "出版"),
+        ("ＰＵＢＬＩＳＨＩＮＧ", "publishing", "出版"),
+        (" publishing ", "publishing", "出版"),
+        ("出版", "publishing", "出版"),
+        ("アニメ", "animation", "アニメーション"),
+        ("ｱﾆﾒ", "animation", "アニメーション"),
+        ("Video  Games", "games", "ゲーム"),
+        ("放送", "broadcast", "放送"),
+        ("団体", "association", "団体"),
+        ("puppetry", "puppetry", "puppetry"),
+        ("人形劇", "人形劇", "人形劇"),
+        ("100 % fiction", "100 % fiction", "100 % fiction"),
+        ("%(name)s", "%(name)s", "%(name)s"),
+        ("", "", ""),
+    ],
+)
+def test_words(typed: str, english: str, japanese: str) -> None:
+    assert category_words(typed).render("en") == english
+    assert category_words(typed).render("ja") == japanese
+
+
+def test_no_word_stands_for_two_categories_and_each_translation_is_understood() -> None:
+    words = [word for sentence, others in _KNOWN for word in (sentence.msgid, *others)]
+    assert len(words) == len(set(words))
+    for sentence, _ in _KNOWN:
+        assert category_words(sentence.render("ja")).msgid == sentence.msgid, sentence

@@ -1,0 +1,172 @@
+"""Names as they are addressed: titles once, nothing moved, every script marked."""
+
+import pytest
+
+from portal.core.i18n.salutations import (
+    TO_COMPANY,
+    TO_PERSON,
+    addressee_block,
+    bare,
+    honoured,
+    in_order,
+    listed,
+    name_language,
+    runs_to_left,
+    salutation,
+)
+
+REGISTERED = [
+    "株式会社髙橋映像",
+    "水城音楽出版株式会社",
+    "合同会社空想工房",
+    "有限会社㋐プロ",
+    "一般社団法人架空コンテンツ協会",
+    "公益財団法人虚構文化財団",
+    "Takahashi Eizo Co., Ltd.",
+    "Mizuki Music Publishing K.K.",
+    "Kabushiki Kaisha Ginga Doga",
+    "Fable Systems, Inc.",
+    "Société Fictive S.A.R.L.",
+    "주식회사 가상만화",
+]
+
+
+@pytest.mark.parametrize("name", REGISTERED)
+def test_the_form_of_a_company_stays_where_it_was_registered(name: str) -> None:
+    assert honoured(name, "en", TO_COMPANY) == name
+    assert honoured(name, "ja", TO_COMPANY) == f"{name} 御中"
+    assert [shown for _, shown in in_order({"ja": name, "en": name}, "ja")] == [name]
+    assert addressee_block(name, "", "", "en") == [name]
+
+
+@pytest.mark.parametrize(
+    ("name", "language", "title", "addressed"),
+    [
+        ("水城 彩", "ja", TO_PERSON, "水城 彩 様"),  # family name first stays first
+        ("Aya Mizuki", "ja", TO_PERSON, "Aya Mizuki 様"),  # as she writes it
+        ("MIZUKI Aya", "en", TO_PERSON, "MIZUKI Aya"),
+        ("水城 彩", "en", TO_PERSON, "水城 彩"),
+        ("水城 彩様", "ja", TO_PERSON, "水城 彩様"),  # typed with its title
+        ("代表取締役社長 水城 彩 殿", "ja", TO_PERSON, "代表取締役社長 水城 彩 殿"),
+        ("架空 太郎 先生", "ja", TO_PERSON, "架空 太郎 先生"),
+        ("法務部御中", "ja", TO_COMPANY, "法務部御中"),
+        (" 法務部 ", "ja", TO_COMPANY, "法務部 御中"),
+        ("会員各位", "ja", TO_COMPANY, "会員各位"),
+        ("", "ja", TO_PERSON, ""),
+        ("水城 彩", "ja-JP", TO_PERSON, "水城 彩 様"),
+        ("水城 彩", "jam", TO_PERSON, "水城 彩"),
+    ],
+)
+def test_titles(name: str, language: str, title: str, addressed: str) -> None:
+    assert honoured(name, language, title) == addressed
+
+
+@pytest.mark.parametrize(
+    ("company", "office", "person", "language", "lines"),
+    [
+        ("株式会社虚構", "", "", "ja", ["株式会社虚構 御中"]),
+        ("株式会社虚構", "法務部", "", "ja", ["株式会社虚構", "法務部 御中"]),
+        ("株式会社虚構", "法務部", "水城 彩", "ja", ["株式会社虚構", "法務部", "水城 彩 様"]),
+        ("株式会社虚構", "", "水城 彩 様", "ja", ["株式会社虚構", "水城 彩 様"]),
+        ("Fable Systems Inc.", "Legal", "Ann Reader", "en", ["Fable Systems Inc.", "Legal", "Ann Reader"]),
+        ("Fable Systems Inc.", "", "", "ja", ["Fable Systems Inc. 御中"]),
+        ("Fable Systems Inc.", "Legal", "", "fr", ["Fable Systems Inc.", "Legal"]),
+    ],
+)
+def test_one_title_for_one_addressee(
+    company: str, office: str, person: str, language: str, lines: list[str]
+) -> None:
+    assert addressee_block(company, office, person, language) == lines
+
+
+@pytest.mark.parametrize(
+    ("company", "person", "english", "japanese"),
+    [
+        ("Mizuki K.K.", "水城 彩", "To Mizuki K.K.\nDear 水城 彩,", "Mizuki K.K.\n水城 彩 様"),
+        ("Mizuki K.K.", "", "To Mizuki K.K.", "Mizuki K.K. 御中"),
+        ("", "Aya Mizuki", "Dear Aya Mizuki,", "Aya Mizuki 様"),
+        ("", "水城 彩様", "Dear 水城 彩,", "水城 彩 様"),
+        ("株式会社水城御中", "", "To 株式会社水城", "株式会社水城 御中"),
+    ],
+)
+def test_salutations(company: str, person: str, english: str, japanese: str) -> None:
+    sentence = salutation(company, person)
+    assert sentence is not None
+    assert sentence.render("en") == english
+    assert sentence.render("ja") == japanese
+
+
+def test_nobody_is_not_greeted() -> None:
+    assert salutation("", "") is None
+
+
+@pytest.mark.parametrize(("name", "without"), [("水城 彩 様", "水城 彩"), ("様", "様"), ("先生", "先生")])
+def test_bare(name: str, without: str) -> None:
+    assert bare(name) == without
+
+
+@pytest.mark.parametrize(
+    ("name", "given", "tag"),
+    [
+        ("株式会社髙橋映像", "ja", "ja"),
+        ("株式会社髙橋映像", "en", "ja"),
+        ("株式会社髙橋映像", "", "ja"),
+        ("Takahashi Eizo Inc.", "en", "en"),
+        ("Takahashi Eizo Inc.", "ja", "ja-Latn"),
+        ("ＴＡＫＡＨＡＳＨＩ", "en", "en"),
+        ("虚构影业有限公司", "zh", "zh"),
+        ("虚構影業股份有限公司", "zh-Hant", "zh-Hant"),
+        ("㈱ソラ", "en", "ja"),
+        ("주식회사 가상만화", "ko", "ko"),
+        ("주식회사 가상만화", "en", "ko"),
+        ("شركة خيالية", "ar", "ar"),
+        ("شركة خيالية", "en", "ar"),
+        ("חברה בדיונית", "", "he"),
+        ("ООО Вымысел", "ru", "ru"),
+        ("ТОВ Вигадка", "uk", "uk"),
+        ("Société Fictive", "fr", "fr"),
+        ("3776", "ja", "ja"),
+        ("A-1 アニメ", "en", "ja"),
+    ],
+)
+def test_a_name_is_marked_with_the_language_of_its_script(name: str, given: str, tag: str) -> None:
+    assert name_language(name, given) == tag
+
+
+@pytest.mark.parametrize(("tag", "left"), [("ar", True), ("he-IL", True), ("ar-Latn", False), ("ja", False)])
+def test_direction(tag: str, left: bool) -> None:
+    assert runs_to_left(tag) is left
+
+
+@pytest.mark.parametrize(
+    ("names", "language", "shown"),
+    [
+        ({"en": "Sora Inc.", "ja": "株式会社空"}, "ja", [("ja", "株式会社空"), ("en", "Sora Inc.")]),
+        ({"ja": "株式会社空", "en": "Sora Inc."}, "en", [("en", "Sora Inc."), ("ja", "株式会社空")]),
+        ({"ja": "株式会社空", "en": "Sora Inc."}, "ar", [("en", "Sora Inc."), ("ja", "株式会社空")]),
+        ({"ja": "株式会社空"}, "en", [("ja", "株式会社空")]),
+        ({"ja": "SORA", "en": "SORA"}, "ja", [("ja-Latn", "SORA")]),
+        ({"zh": "甲", "en": "Jia"}, "zh-Hant", [("zh", "甲"), ("en", "Jia")]),
+        ({}, "en", []),
+    ],
+)
+def test_both_names_when_they_differ(
+    names: dict[str, str], language: str, shown: list[tuple[str, str]]
+) -> None:
+    assert list(in_order(names, language)) == shown
+
+
+@pytest.mark.parametrize(
+    ("names", "language", "row"),
+    [
+        (["A Inc.", "B K.K."], "en", "A Inc. and B K.K."),
+        (["A Inc.", "B K.K.", "C GmbH"], "en", "A Inc., B K.K. and C GmbH"),
+        (["A Co., Ltd.", "B K.K.", "C"], "en", "A Co., Ltd.; B K.K. and C"),
+        (["A Inc.", "B K.K.", "C GmbH"], "fr", "A Inc., B K.K. et C GmbH"),
+        (["A"], "en", "A"),
+        ([], "en", ""),
+        (["株式会社甲", "乙株式会社"], "ja", "株式会社甲、乙株式会社"),
+    ],
+)
+def test_names_in_a_row(names: list[str], language: str, row: str) -> None:
+    assert listed(names, language) == row

@@ -1,0 +1,61 @@
+"""A missing optional dependency gives the pip command, and the rest of the portal keeps working."""
+
+import sys
+import tomllib
+
+import pytest
+
+from portal.config import ROOT
+from portal.core import extras
+from portal.core.extras import PKCS11, POSTGRES, READINGS, S3, MissingExtraError
+from portal.works.fields import readings
+from tests.cli.runner import run_command
+
+
+def uninstall(extra: extras.Extra, monkeypatch: pytest.MonkeyPatch) -> None:
+    for module in extra.modules:
+        monkeypatch.setitem(sys.modules, module, None)
+
+
+def test_every_extra_is_declared_and_in_requirements_txt():
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
+    known = [value for value in vars(extras).values() if isinstance(value, extras.Extra)]
+    assert {extra.name for extra in known} == set(declared) - {"all"}
+    assert declared["all"] == [f"rensho[{','.join(extra.name for extra in known)}]"]
+    assert all(extra.is_installed() for extra in known)
+
+
+@pytest.mark.parametrize(
+    ("extra", "settings"),
+    [
+        (POSTGRES, {"DATABASE_URL": "postgresql://localhost/rensho"}),
+        (
+            S3,
+            {"RENSHO_FILES": "http://localhost/bucket", "RENSHO_FILES_KEY": "k", "RENSHO_FILES_SECRET": "s"},
+        ),
+        (PKCS11, {"RENSHO_SEAL_MODULE": __file__}),
+    ],
+    ids=["postgres", "s3", "pkcs11"],
+)
+def test_a_setting_that_needs_a_missing_extra_stops_the_start(extra, settings, tmp_path, monkeypatch):
+    uninstall(extra, monkeypatch)
+    result = run_command(tmp_path, "init", **settings)
+    assert result.returncode == 3
+    assert result.stderr.endswith(f'pip install "rensho[{extra.name}]"\n')
+
+
+def test_without_the_dictionary_no_reading_is_suggested_and_no_correction_is_judged(monkeypatch):
+    assert readings.suggest("郵便局") == "ユウビンキョク"
+    uninstall(READINGS, monkeypatch)
+    assert readings.suggest("郵便局") == ""
+    with pytest.raises(MissingExtraError, match=r'pip install "rensho\[readings\]"'):
+        readings.words("郵便局")
+
+
+def test_doctor_mentions_the_missing_dictionary_without_failing(tmp_path, monkeypatch):
+    run_command(tmp_path, "init")
+    assert "pip install" not in run_command(tmp_path, "doctor").stdout
+    uninstall(READINGS, monkeypatch)
+    result = run_command(tmp_path, "doctor")
+    assert result.returncode == 0
+    assert 'pip install "rensho[readings]"' in result.stdout

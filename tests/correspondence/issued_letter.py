@@ -1,0 +1,60 @@
+"""A real letter, sealed: three of six members signed it, one in public, one to the addressee, one in public."""
+
+from dataclasses import dataclass
+
+from portal import db
+from portal.core.actor import Act
+from portal.letters import service as letters
+from portal.letters import supplements
+from portal.letters.installation import House
+from portal.letters.issuance import service as issuance
+from portal.signoffs import service as signoffs
+from tests.signoffs.stage import CONSENTS, Stage
+
+NAMING = ("public", "addressee", "public", "public", "unnamed", "public")
+
+
+@dataclass
+class Issued:
+    """The stage, and the letter that went out from it."""
+
+    stage: Stage
+    house: House
+
+    def __post_init__(self) -> None:
+        self.letter = self.voted(0, 1, 2)
+        self.round = self.stage.round
+
+    def carried(self, *who: int) -> None:
+        stage = self.stage
+        stage.open("1")
+        for member in who:
+            stage.sign(member, consents={**CONSENTS, "naming": NAMING[member], "listing": "withheld"})
+        stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
+        stage.countersign()
+
+    def voted(self, *who: int) -> letters.IssueView:
+        """The stage's present letter, approved by these and sealed."""
+        self.carried(*who)
+        staff = self.stage.staff
+        made = db.run(issuance.reserve, staff, letter_id=self.stage.letter_id, house=self.house)
+        issuance.seal(staff, issue_id=made.id, house=self.house)
+        return db.read(letters.issue, staff, made.id)
+
+    def does(self, use_case, act: Act | None = None, **what):
+        """Something about the letter, by staff unless *act* is given."""
+        return db.run(use_case, act or self.stage.staff, **{"issue_id": self.letter.id, **what})
+
+    def begins(self) -> str:
+        self.stage.letter_id = self.does(supplements.begin)
+        return self.stage.letter_id
+
+    def joined_by(self, *who: int) -> letters.IssueView:
+        self.begins()
+        return self.voted(*who)
+
+    def member(self, number: int) -> Act:
+        return self.stage.signatories[self.stage.member_ids[number]]
+
+    def told(self, edition: str = "public"):
+        return self.does(letters.sequel, name=edition)

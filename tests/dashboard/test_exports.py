@@ -1,0 +1,55 @@
+"""All tables of a campaign in one file, for staff."""
+
+import io
+import zipfile
+from datetime import UTC, datetime, timedelta
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.app import make_worker
+from portal.dashboard.exports import exhibits_csv
+from portal.evidence.service import ExhibitView
+from portal.works.fields.work import Kind, WorkRow
+from portal.works.formats.spreadsheet import read
+from tests.application.small_app import seated, submit
+from tests.works.sample_lists import MIST, ROCKET, set_stage
+
+
+def test_staff_take_all_tables_along(app):
+    stage = set_stage()
+    stage.give(stage.one, MIST, ROCKET)
+    stage.give(stage.other, WorkRow("=1+1", kind=Kind.tv))
+    with db.current().write.begin() as connection:
+        connection.execute(
+            sa.text("UPDATE member SET names = :names WHERE id = :id"),
+            {"names": '{"en":"=cmd/../Evil"}', "id": stage.other.member_id},
+        )
+    staff, board = seated(app, stage.staff), f"/campaigns/{stage.campaign_id}/board"
+    work = submit(staff, f"/campaigns/{stage.campaign_id}/tables", on=board).headers["Location"]
+    make_worker(app.extensions["rensho-house"]).drain(datetime.now(UTC) + timedelta(seconds=1))
+    file = staff.get(f"{work}/file")
+    assert file.headers["Content-Disposition"] == "attachment; filename=campaign-tables.zip"
+    with zipfile.ZipFile(io.BytesIO(file.data)) as archive:
+        files = {name: archive.read(name) for name in archive.namelist()}
+    assert {"members.csv", "exhibits.csv"} < set(files)
+    lists = {name: read(data).rows for name, data in files.items() if name.startswith("works/")}
+    assert sorted(row.title for rows in lists.values() for row in rows) == sorted(
+        ["=1+1", MIST.title, ROCKET.title]
+    )
+    assert all(".." not in name for name in files)
+    assert b"'=cmd" in files["members.csv"]
+    assert files["members.csv"] == staff.get(f"{board}.csv").data
+    member = seated(app, stage.one)
+    assert submit(member, f"/campaigns/{stage.campaign_id}/tables", on="/account").status_code == 403
+    assert member.get(work).status_code == 404
+
+
+def test_exhibits_as_a_table():
+    one = ExhibitView(
+        "e", "c", 1, {"ja": "灯台の映像"}, {}, None, "=HYPERLINK()", "Fable 2", datetime(2026, 11, 1, tzinfo=UTC),
+        "sha256:x", "a.png", 5, None,
+    )  # fmt: skip
+    text = exhibits_csv([one]).decode("utf-8-sig")
+    assert "灯台の映像" in text
+    assert "'=HYPERLINK()" in text

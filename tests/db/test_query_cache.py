@@ -1,0 +1,122 @@
+"""What a page was told serves the next one until anybody commits anything, and never longer."""
+
+from datetime import UTC, datetime
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import new_id
+from portal.identity.models import Person
+from tests.application.rows import insert
+from tests.bench.query_counter import counting
+from tests.conftest import ON_POSTGRES, make_act
+
+
+@db.once
+def names(session):
+    return sorted(session.scalars(sa.select(Person.name)))
+
+
+def ask(query=names, *given):
+    return db.read(lambda session, _act: query(session, *given), make_act())
+
+
+def page(query=names):
+    with db.one_page():
+        return ask(query)
+
+
+def add(name, **more):
+    db.run(lambda session, _act: insert(session, "person", name=name, **more), make_act())
+
+
+@pytest.fixture
+def elsewhere(database):
+    """A connection of another node, or of somebody with a terminal; there is one person, Aki."""
+    add("Aki")
+    other = db.Database(database.url)
+    with other.write.connect() as connection:
+        yield connection
+    other.dispose()
+
+
+def test_the_next_page_gets_the_same_answer(elsewhere):
+    assert page() is page()
+    assert ask() is not page(), "what is no page asks for itself"
+
+
+def test_a_change_by_any_way_is_on_the_next_page(elsewhere):
+    assert page() == ["Aki"]
+    elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
+    assert page() == ["Aki"]
+    elsewhere.commit()
+    assert page() == ["Ben"]
+    add("Cho")
+    assert page() == ["Ben", "Cho"]
+
+
+@pytest.mark.postgres
+@ON_POSTGRES
+def test_a_transaction_that_began_earlier_and_commits_later(elsewhere):
+    elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
+    add("Cho")
+    assert page() == ["Aki", "Cho"]
+    elsewhere.commit()
+    assert page() == ["Ben", "Cho"]
+
+
+def test_a_commit_in_the_midst_of_a_page(elsewhere):
+    with db.one_page():
+        ask()
+        elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
+        elsewhere.commit()
+        assert ask(names.__wrapped__) == ["Aki"], "what is asked for anew fits what is remembered"
+    assert page() == ["Ben"]
+
+
+def test_a_page_sees_what_it_wrote_itself_even_within_a_query(elsewhere):
+    with db.one_page():
+        ask()
+        add("Ben")
+        assert ask() == ["Aki", "Ben"]
+        ask(lambda _session: add("Cho"))
+        assert ask() == ["Aki", "Ben", "Cho"]
+
+
+def test_a_page_goes_on_after_a_query_that_failed_and_keeps_no_connection(database):
+    with db.one_page():
+        with pytest.raises(sa.exc.DBAPIError):
+            ask(lambda session: session.execute(sa.text("SELECT nonsense")))
+        assert ask(lambda _session: ask()) == []
+    assert database.read.pool.checkedout() == 0
+
+
+def test_no_more_than_so_many_answers_are_kept(elsewhere, monkeypatch):
+    monkeypatch.setattr(db.Reading, "MOST", 1)
+    assert page() is not page()
+
+
+def test_what_is_remembered_may_not_ask_for_the_time(database):
+    with pytest.raises(RuntimeError, match="depend on the time"):
+        page(db.once(db.time_of))
+    assert page(lambda session: (names(session), db.time_of(session)))
+
+
+def test_a_prepared_statement(database):
+    @db.prepared
+    def among(ids, before):
+        return sa.select(Person).where(Person.id.in_(ids), Person.created_at < before)
+
+    def rename(session, _act):
+        session.get_one(Person, key).name = "Ben"
+        return db.row(session, Person, key).name
+
+    key, late = new_id(), datetime(2199, 1, 1, tzinfo=UTC)
+    add("Aki", id=key)
+    assert db.run(rename, make_act()) == "Ben"
+    assert [row.name for row in ask(among, (key, new_id()), late)] == ["Ben"]
+    assert ask(db.row, Person, new_id()) is None
+    with counting() as counted:
+        assert not ask(among, (), late)
+    assert counted.statements == 0

@@ -1,0 +1,105 @@
+"""Statements that are written once give what SQLAlchemy gives, and leave connections as they found them."""
+
+from contextlib import suppress
+from datetime import UTC, datetime
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError, IntegrityError
+
+from portal import db
+from portal.audit.models import LogHead, LogNode
+from portal.core.actor import system_act
+from portal.core.errors import Unreachable
+from portal.notifications import outbox
+from portal.notifications.models import Message
+from tests.conftest import ON_POSTGRES
+
+ACT = system_act(datetime(2026, 12, 25, tzinfo=UTC))
+ODD = "100% 'it' \\ ? :name %(name)s 連署"
+
+
+def read(query, *given):
+    return db.read(lambda session, _act: query(session, *given), ACT)
+
+
+def run(statement, *given):
+    return db.run(lambda session, _act: statement(session, *given), ACT)
+
+
+def among(keys, template):
+    query = sa.select(Message.__table__).where(Message.key.in_(keys), Message.template == template)
+    return query.where(Message.recipient == ODD).order_by(Message.key)
+
+
+@pytest.mark.parametrize("many", [0, 1, 8, 9])
+def test_the_rows_are_those_of_sqlalchemy(database, many):
+    for number in range(10):
+        db.run(
+            outbox.add,
+            ACT,
+            key=f"{ODD}{number}",
+            to=ODD,
+            language="ja",
+            template=ODD,
+            context={ODD: [number]},
+        )
+    keys = tuple(f"{ODD}{number}" for number in range(many))
+    expected = read(lambda session: session.execute(among(keys, ODD)).all())
+    assert len(expected) == many
+    for way in (read, run):
+        found = way(db.prepared(among), keys, ODD)
+        assert [repr(row._asdict()) for row in found] == [repr(row._asdict()) for row in expected]
+
+
+@pytest.mark.parametrize("many", [1, 8, 9])
+def test_rows_go_in_and_are_found_by_their_keys(database, many):
+    nodes = [{"level": 1, "place": number, "hash": bytes([number])} for number in range(many)]
+    assert run(db.bulk_insert, LogNode.__table__, nodes) == many
+    found = read(db.rows, LogNode, [(level, place) for level in (0, 1) for place in range(10)])
+    assert [row._asdict() for row in sorted(found)] == nodes
+    with pytest.raises(IntegrityError), db.transaction() as session:
+        db.bulk_insert(session, LogNode.__table__, nodes)
+
+
+def test_a_reader_cannot_write(database):
+    with pytest.raises(DBAPIError, match=r"read-?only"):
+        read(db.bulk_insert, LogHead.__table__, [{"id": 1, "size": 0}])
+
+
+@ON_POSTGRES
+@pytest.mark.parametrize("divisor", [1, 0])
+def test_after_a_statement_alone_a_transaction_is_one_again(database, divisor):
+    with suppress(DBAPIError):
+        read(db.prepared(lambda: sa.select(sa.literal(1) // divisor)))
+    with suppress(KeyError), db.transaction() as session:
+        db.bulk_insert(session, LogHead.__table__, [{"id": 1, "size": 0}])
+        raise KeyError
+    assert read(db.row, LogHead, 1) is None
+
+
+@ON_POSTGRES
+@pytest.mark.parametrize("way", [read, run])
+def test_a_connection_that_ended_while_idle_is_replaced_unseen(database, postgres_admin, monkeypatch, way):
+    monkeypatch.setattr(db.engines, "_JUST_NOW", 3600)
+    process = db.prepared(lambda: sa.select(sa.func.pg_backend_pid()))
+    [(before,)] = way(process)
+    postgres_admin.execute(sa.select(sa.func.pg_terminate_backend(before, 5000)))
+    assert way(process) != [(before,)]
+
+
+@ON_POSTGRES
+@pytest.mark.parametrize("way", [read, run])
+def test_a_connection_that_ends_in_a_statement_is_told_of_and_all_are_replaced(database, way):
+    with database.write.connect() as one, database.write.connect() as other:
+        before = {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
+    with pytest.raises(Unreachable):
+        way(db.prepared(lambda: sa.select(sa.func.pg_terminate_backend(sa.func.pg_backend_pid()))))
+    with database.write.connect() as one, database.write.connect() as other:
+        assert not before & {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
+
+
+@ON_POSTGRES
+def test_a_reader_is_not_left_to_think_that_it_holds_a_row(database):
+    with pytest.raises(DBAPIError, match="read-only"):
+        read(db.hold, LogHead, 1)

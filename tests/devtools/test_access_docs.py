@@ -1,0 +1,25 @@
+"""`docs/access.md` is what `make access` would write, and says of every public route why it is public."""
+
+import pytest
+from flask import Flask
+
+from portal.core.actor import POLICY
+from portal.help.permission_labels import POWERS
+from tests.devtools.access_docs import PAGE, WHY_PUBLIC, routes, written
+
+
+@pytest.mark.asvs("8.1.1", "8.1.2")
+def test_the_page_is_of_today(app: Flask) -> None:
+    assert written(app) == PAGE.read_text(encoding="utf-8"), "run: make access"
+
+
+def test_every_public_route_says_why(app: Flask) -> None:
+    public = {one.endpoint for one in routes(app) if one.access == "public"}
+    assert public == set(WHY_PUBLIC)
+
+
+def test_every_permission_is_on_the_page(app: Flask) -> None:
+    text = PAGE.read_text(encoding="utf-8")
+    used = {one.access for one in routes(app)} - {"public"}
+    assert set(POWERS) == set(POLICY)
+    assert [one for one in used if f"`{one}`" not in text] == []

@@ -1,0 +1,178 @@
+"""``python -m tests.devtools.translations``: fails if a text of the portal is missing in a catalogue that promises all.
+With ``--collect`` (``make strings``) new texts are first put into the catalogues and vanished ones taken out;
+with ``--collect fr`` a catalogue for another language is begun.
+
+The catalogues that are there are the languages of the portal; nothing lists them. One that says in its head
+``X-Complete: yes`` must have every text. Of others what is missing is counted, and shown in English; what they
+have must be right all the same.
+
+The texts are collected from the source each time, as ``make strings`` does, so that a new one cannot
+be forgotten. A translation must also fill in the same places (``%(name)s``) as the text.
+"""
+
+import io
+import re
+import sys
+from functools import cache
+from pathlib import Path
+
+from babel.messages.catalog import Catalog, Message
+from babel.messages.extract import DEFAULT_KEYWORDS, extract_from_dir
+from babel.messages.frontend import parse_mapping_cfg
+from babel.messages.pofile import read_po, write_po
+
+from portal.config import ROOT
+
+FOLDER = ROOT / "portal" / "translations"
+KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "say": (1,), "say_n": (1, 2), "ReceiptPhrase": (1,)}
+_PLACES = re.compile(r"%(?:\((\w+)\))?[sd]")
+
+
+@cache
+def texts(root: Path = ROOT) -> Catalog:
+    """All texts in the source, with where they stand; to be read only. Collecting them takes seconds."""
+    mapping = root / "portal" / "translations" / "babel.cfg"
+    with mapping.open(encoding="utf-8") as file:
+        methods, options = parse_mapping_cfg(file)
+    found = Catalog()
+    for folder in ("portal", "templates"):
+        prefixed = [
+            (pattern.removeprefix(f"{folder}/"), method)
+            for pattern, method in methods
+            if pattern.startswith(f"{folder}/")
+        ]
+        own = {
+            pattern.removeprefix(f"{folder}/"): value
+            for pattern, value in options.items()
+            if pattern.startswith(f"{folder}/")
+        }
+        for name, line, msgid, comments, context in extract_from_dir(root / folder, prefixed, own, KEYWORDS):
+            found.add(msgid, locations=[(f"{folder}/{name}", line)], auto_comments=comments, context=context)
+    return found
+
+
+def is_translated(message: Message | None) -> bool:
+    """Whether a catalogue's entry says anything that counts."""
+    return message is not None and bool(_forms(message)) and not message.fuzzy
+
+
+def missing(wanted: Catalog, translated: Catalog, *, whole: bool = True) -> list[str]:
+    """What is wrong with *translated*, a line each; that a text of *wanted* is missing only if *whole*."""
+    wrong = []
+    for message in wanted:
+        if not message.id:
+            continue
+        key = _key(message)
+        there = translated.get(key, message.context)
+        if not is_translated(there):
+            if whole:
+                wrong.append(f"{_place(message)}: not translated: {key}")
+        elif any(not form.strip() for form in _forms(there)):
+            wrong.append(f"{_place(message)}: translated by nothing: {key}")
+        elif isinstance(message.id, tuple) and len(_forms(there)) != translated.num_plurals:
+            wrong.append(f"{_place(message)}: {translated.num_plurals} plural forms are needed: {key}")
+        elif bad := [form for form in _forms(there) if not _fits(message, form)]:
+            wrong.append(f"{_place(message)}: other places than in the text: {key} → {bad[0]}")
+    return wrong
+
+
+def _forms(message: Message) -> list[str]:
+    return (
+        [message.string]
+        if isinstance(message.string, str) and message.string
+        else [form for form in message.string or () if isinstance(message.string, (list, tuple)) and form]
+    )
+
+
+def _fits(message: Message, form: str) -> bool:
+    """Whether a translation fills in what some form of the text does; a number may be left unsaid."""
+    ids = message.id if isinstance(message.id, tuple) else (message.id,)
+    wanted = [set(_PLACES.findall(text)) for text in ids]
+    given = set(_PLACES.findall(form))
+    if len(ids) == 1 and "python-format" not in message.flags and not wanted[0]:
+        return True  # "100 %" is no place
+    return given in wanted
+
+
+def _place(message: Message) -> str:
+    return ":".join(str(part) for part in message.locations[0]) if message.locations else "?"
+
+
+def languages(folder: Path = FOLDER) -> list[str]:
+    """The languages that have a catalogue."""
+    return sorted(path.parent.parent.name for path in folder.glob("*/LC_MESSAGES/messages.po"))
+
+
+def catalogue(language: str, folder: Path = FOLDER) -> Path:
+    return folder / language / "LC_MESSAGES" / "messages.po"
+
+
+def promises_all(po: bytes) -> bool:
+    """Whether a catalogue's head says that every text is in it."""
+    return b'"X-Complete: yes\\n"' in po.partition(b"\n\n")[0]
+
+
+def begin(language: str, folder: Path = FOLDER) -> None:
+    """A catalogue for another language, with its plural forms and without a text."""
+    path = catalogue(language, folder)
+    path.parent.mkdir(parents=True)
+    plural = Catalog(locale=language).plural_forms
+    path.write_text(
+        f'# {Catalog(locale=language).locale.english_name} texts of the portal.\nmsgid ""\nmsgstr ""\n'
+        f'"Language: {language}\\n"\n"Plural-Forms: {plural}\\n"\n"MIME-Version: 1.0\\n"\n'
+        '"Content-Type: text/plain; charset=utf-8\\n"\n"Content-Transfer-Encoding: 8bit\\n"\n\n',
+        encoding="utf-8",
+    )
+
+
+def collect(language: str, folder: Path = FOLDER) -> None:
+    """Bring a catalogue up to the texts of today; what is translated stays as it is, and so does its head."""
+    path = catalogue(language, folder)
+    head, _, _ = path.read_bytes().partition(b"\n\n")
+    there = read_po(io.BytesIO(path.read_bytes()), locale=language)
+    fresh = Catalog(locale=language, header_comment="")
+    for message in texts():
+        if message.id:
+            key = _key(message)
+            old = there.get(key, message.context)
+            string = old.string if old is not None else ""
+            fresh.add(message.id, string=string, auto_comments=message.auto_comments, context=message.context)
+    written = io.BytesIO()
+    write_po(written, fresh, width=110, sort_output=True, omit_header=True, no_location=True)
+    path.write_bytes(head + b"\n\n" + written.getvalue())
+
+
+def main(arguments: list[str], folder: Path = FOLDER) -> int:
+    if "--collect" in arguments:
+        for language in arguments:
+            if language != "--collect" and language not in languages(folder):
+                begin(language, folder)
+        for language in languages(folder):
+            collect(language, folder)
+    wanted, status = texts(), 0
+    for language in languages(folder):
+        path = catalogue(language, folder)
+        data = path.read_bytes()
+        translated = read_po(io.BytesIO(data), locale=language)
+        wrong = missing(wanted, translated, whole=promises_all(data))
+        for line in wrong:
+            print(line)
+        if wrong:
+            print(
+                f"{language}: {len(wrong)} of {len(wanted)} texts need a translation ({path}; make strings)"
+            )
+            status = 1
+        elif not promises_all(data):
+            there = sum(is_translated(translated.get(_key(one), one.context)) for one in wanted if one.id)
+            print(
+                f"{language}: {there} of {len(wanted)} texts are translated; the others are shown in English"
+            )
+    return status
+
+
+def _key(message: Message) -> str:
+    return message.id[0] if isinstance(message.id, tuple) else message.id
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

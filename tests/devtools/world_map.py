@@ -1,0 +1,173 @@
+"""Makes portal/lib/charts/world/world.json from the package world-atlas (Natural Earth, public domain).
+
+``python -m tests.devtools.world_map FOLDER OUT`` with the unpacked package's folder. Same input, same bytes.
+"""
+
+import json
+import math
+import sys
+from pathlib import Path
+
+from babel.core import get_global
+
+WIDE = 1280
+MIDDLE = 11.6
+"""The central meridian: the map is cut at 168.4° W, between Alaska and the islands, where there is no land."""
+TOLERANCE = 2.0
+LEAST = 14.0
+"""Area of the smallest island that is drawn, in square units; a country's largest part always is."""
+DOTTED = 60.0
+"""Territories smaller than this get a dot as well."""
+NOT_DRAWN = {"AQ"}
+
+
+def project(longitude, latitude):
+    """Equal Earth (Šavrič, Patterson and Jenny 2018), unscaled, y down."""
+    a1, a2, a3, a4 = 1.340264, -0.081106, 0.000893, 0.003796
+    east = math.radians((longitude - MIDDLE + 180) % 360 - 180)
+    t = math.asin(math.sqrt(3) / 2 * math.sin(math.radians(latitude)))
+    x = 2 * math.sqrt(3) * east * math.cos(t)
+    x /= 3 * (9 * a4 * t**8 + 7 * a3 * t**6 + 3 * a2 * t**2 + a1)
+    return x, -(a4 * t**9 + a3 * t**7 + a2 * t**3 + a1 * t)
+
+
+SCALE = WIDE / 2 / project(MIDDLE + 179.999, 0)[0]
+TOP = -project(0, 83.7)[1] * SCALE
+HIGH = round(TOP + project(0, -56.5)[1] * SCALE)
+
+
+def placed(longitude, latitude):
+    x, y = project(longitude, latitude)
+    return x * SCALE + WIDE / 2, y * SCALE + TOP
+
+
+def arcs_of(topology):
+    (scale_x, scale_y), (move_x, move_y) = topology["transform"]["scale"], topology["transform"]["translate"]
+    for arc in topology["arcs"]:
+        x = y = 0
+        points = []
+        for step_x, step_y in arc:
+            x, y = x + step_x, y + step_y
+            points.append(placed(x * scale_x + move_x, y * scale_y + move_y))
+        yield points
+
+
+def simplified(points, tolerance):
+    """Douglas and Peucker; a closed arc is halved at its farthest point first."""
+    if len(points) < 3:
+        return points
+    if points[0] == points[-1]:
+        far = max(range(len(points)), key=lambda n: math.dist(points[0], points[n]))
+        return simplified(points[: far + 1], tolerance)[:-1] + simplified(points[far:], tolerance)
+    first, last = points[0], points[-1]
+    long = math.dist(first, last) or 1e-9
+
+    def off(point):
+        return (
+            abs((last[0] - first[0]) * (first[1] - point[1]) - (first[0] - point[0]) * (last[1] - first[1]))
+            / long
+        )
+
+    at = max(range(1, len(points) - 1), key=lambda n: off(points[n]))
+    if off(points[at]) <= tolerance:
+        return [first, last]
+    return simplified(points[: at + 1], tolerance)[:-1] + simplified(points[at:], tolerance)
+
+
+def area(ring):
+    return abs(sum(a[0] * b[1] - b[0] * a[1] for a, b in zip(ring, ring[1:] + ring[:1], strict=True))) / 2
+
+
+def middle(ring):
+    """The centre of gravity of a ring."""
+    twice = x = y = 0.0
+    for a, b in zip(ring, ring[1:] + ring[:1], strict=True):
+        cross = a[0] * b[1] - b[0] * a[1]
+        twice, x, y = twice + cross, x + (a[0] + b[0]) * cross, y + (a[1] + b[1]) * cross
+    if not twice:
+        return ring[0]
+    return x / 3 / twice, y / 3 / twice
+
+
+def rings_of(geometry, arcs):
+    """The outer and inner rings of a geometry; the first of each polygon is its outer one."""
+    found = {"Polygon": [geometry["arcs"]], "MultiPolygon": geometry["arcs"]}[geometry["type"]]
+    for polygon in found:
+        for indices in polygon:
+            ring = []
+            for index in indices:
+                arc = arcs[index] if index >= 0 else arcs[~index][::-1]
+                ring += arc[1:] if ring else arc
+            yield ring[:-1] if ring[0] == ring[-1] else ring
+
+
+def drawn(rings, *, keep_largest):
+    """Path data in whole units, relative and without needless characters."""
+    rings = sorted(rings, key=area, reverse=True)
+    kept = [ring for n, ring in enumerate(rings) if area(ring) >= LEAST or (keep_largest and n == 0)]
+    data = ""
+    x = y = 0
+    for ring in kept:
+        points = []
+        for point in ring:
+            whole = (round(point[0]), round(point[1]))
+            if not points or points[-1] != whole:
+                points.append(whole)
+        if len(points) < 3:
+            continue
+        steps = []
+        for _n, (next_x, next_y) in enumerate(points):
+            step = f"{next_x - x} {next_y - y}".replace(" -", "-")
+            steps.append(step)
+            x, y = next_x, next_y
+        data += (
+            "m" + steps[0] + "l" + "".join(s if s[0] == "-" else f" {s}" for s in steps[1:]).lstrip() + "z"
+        )
+        x, y = points[0]  # where z leads back to
+    return data
+
+
+def codes_of(topology):
+    numeric = {key: value[0] for key, value in get_global("territory_aliases").items() if key.isdigit()}
+    for geometry in topology["objects"]["countries"]["geometries"]:
+        code = numeric.get(str(geometry.get("id", "")).zfill(3), "")
+        if len(code) == 2 and code not in NOT_DRAWN and geometry.get("type"):
+            yield code, geometry
+
+
+def main(folder, out):
+    coarse = json.loads((Path(folder) / "countries-110m.json").read_text())
+    fine = json.loads((Path(folder) / "countries-50m.json").read_text())
+    whole = list(arcs_of(coarse))
+    arcs = [simplified(arc, TOLERANCE) for arc in whole]
+    countries, points = {}, {}
+    for code, geometry in codes_of(coarse):
+        data = drawn(rings_of(geometry, arcs), keep_largest=True)
+        if data:
+            countries[code] = data
+    fine_arcs = list(arcs_of(fine))
+    largest_of = {}
+    for code, geometry in codes_of(fine):  # a territory of a country may have its code too
+        found = max(rings_of(geometry, fine_arcs), key=area)
+        largest_of[code] = max(largest_of.get(code, found), found, key=area)
+    for code, largest in largest_of.items():
+        x, y = middle(largest)
+        small = code not in countries or area(largest) < DOTTED
+        points[code] = [round(x), round(y), int(small)]
+    (land,) = coarse["objects"]["land"]["geometries"]
+    south = placed(0, -60)[1]
+    rings = [ring for ring in rings_of(land, arcs) if min(y for _, y in ring) < south]
+    result = {
+        "width": WIDE, "height": HIGH, "land": drawn(rings, keep_largest=False),
+        "countries": dict(sorted(countries.items())), "points": dict(sorted(points.items())),
+    }  # fmt: skip
+    text = json.dumps(result, separators=(",", ":"))
+    Path(out).write_text(text + "\n")
+    every = sum(map(len, countries.values()))
+    print(
+        f"{len(text)} bytes, land {len(result['land'])}, {len(countries)} countries {every}, {len(points)} points"
+    )
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

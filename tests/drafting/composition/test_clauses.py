@@ -1,0 +1,112 @@
+"""The clause library that ships: every file is whole, and says what it rests on and who checked it."""
+
+import dataclasses
+import re
+from datetime import date, timedelta
+
+import pytest
+
+from portal.drafting.composition.brief import Tone
+from portal.drafting.composition.clauses import (
+    JURISDICTIONS,
+    SLOT,
+    Clause,
+    Purpose,
+    chosen,
+    library,
+    parse,
+    usable,
+)
+from portal.drafting.text.markup import check_marks
+
+DAY = date(2026, 12, 18)
+FRAMES = {
+    "jp": ["opt-out"],
+    "eu": ["opt-out"],
+    "uk": ["opt-out", "research-exception"],
+    "us": ["opt-out", "fair-use"],
+}
+SOUND = 'id = "x"\npurpose = "talks"\n[text]\nen = "We may talk."\nja = "協議いたします。"\n'
+
+
+@pytest.mark.parametrize("clause", library(), ids=lambda clause: clause.id)
+def test_a_shipped_clause_is_whole(clause: Clause):
+    assert clause.jurisdiction in JURISDICTIONS
+    assert set(clause.text) == {"en", "ja"}
+    assert set(SLOT.findall(clause.text["en"])) == set(SLOT.findall(clause.text["ja"]))
+    assert not [words for words in clause.text.values() if check_marks(words)]
+    assert (clause.verified_on is None) == (clause.verified_by == "")
+    assert clause.released_on is None
+    if clause.jurisdiction != "any":
+        assert clause.citation
+        assert clause.source
+        assert clause.source_url.startswith("https://")
+        assert clause.contested_by
+    for name in ("verified_by", "contested_by"):
+        assert not getattr(clause, name) or re.search(r"[ぁ-ん]", clause.note(name, "ja")), name
+
+
+def test_only_what_nobody_has_checked_is_kept_out_of_letters():
+    assert [clause.id for clause in library() if usable(clause, DAY)] == ["jp-article-47-5"]
+
+
+@pytest.mark.parametrize("jurisdiction", list(FRAMES))
+@pytest.mark.parametrize("tone", list(Tone))
+def test_every_jurisdiction_pleads_its_law_and_answers_the_other_side(jurisdiction, tone):
+    law = chosen(library(), Purpose.law, jurisdiction, tone)
+    assert len(law) >= 3
+    assert all(usable(clause, DAY) is None for clause in law)
+    answers = {clause.id for clause in chosen(library(), Purpose.frame, jurisdiction, tone)}
+    assert answers >= {f"{jurisdiction}-frame-{frame}" for frame in FRAMES[jurisdiction]}
+    assert "any-frame-publicly-available" in answers
+
+
+def test_an_optional_clause_is_there_where_it_is_named():
+    def law(*named):
+        return {clause.id for clause in chosen(library(), Purpose.law, "uk", Tone.notice, named)}
+
+    assert law("uk-trained-there") - law() == {"uk-trained-there"}
+
+
+def test_a_clause_is_usable_while_it_holds():
+    clause = dataclasses.replace(parse(SOUND, "any"), verified_on=DAY, valid_from=DAY, valid_until=DAY)
+    assert usable(clause, DAY) is None
+    assert "18 Dec 2026" in str(usable(clause, DAY - timedelta(1)))
+    assert "18 Dec 2026" in str(usable(clause, DAY + timedelta(1)))
+
+
+def test_a_clause_that_nobody_verified_waits_for_counsel():
+    clause = parse(SOUND, "any")
+    assert "counsel" in str(usable(clause, DAY))
+    assert usable(dataclasses.replace(clause, released_on=DAY, released_by="Somebody"), DAY) is None
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("We may", "{members} may", "members"),
+        ("We may", "{We may", "places: {"),
+        ("[text]", 'contested = "x"\n[text]', "contested"),
+        ("[text]", 'keep = { en = ["generally"] }\n[text]', "generally"),
+        ("[text]", '[ja]\ncited = "x"\n[text]', "cited"),
+    ],
+)
+def test_a_file_that_is_wrong_says_where(old, new, message):
+    with pytest.raises(ValueError, match=message):
+        parse(SOUND.replace(old, new, 1), "any")
+
+
+def test_japanese_lines_join_without_a_space_and_latin_words_keep_theirs():
+    clause = parse(
+        'id = "x"\npurpose = "talks"\n[text]\nja = """会員は、\nFable Video 2 の\nA\nB\n"""\n', "any"
+    )
+    assert clause.text["ja"] == "会員は、Fable Video 2のA B"
+
+
+def test_the_digest_is_of_the_words_and_of_what_they_plead():
+    clause = parse(SOUND, "any")
+    same = dataclasses.replace(clause, order=1, contested_by="Somebody.", released_on=DAY)
+    assert same.digest == clause.digest
+    assert dataclasses.replace(clause, citation="Article 1").digest != clause.digest
+    assert dataclasses.replace(clause, valid_until=DAY).digest != clause.digest
+    assert parse(SOUND.replace("may", "must"), "any").digest != clause.digest

@@ -1,0 +1,312 @@
+"""From a brief to a letter."""
+
+import dataclasses
+import json
+from datetime import date
+
+import pytest
+
+from portal.config import ROOT
+from portal.core.errors import Invalid
+from portal.drafting.composition.brief import Demand, Publication, Tone, from_json, read_toml
+from portal.drafting.composition.brief_parser import toml_of
+from portal.drafting.composition.clauses import SLOT, Purpose, library
+from portal.drafting.composition.composer import compose, due_in_words, exhibits_in_words
+from portal.drafting.text.document import problems
+from portal.drafting.text.markup import plain
+from portal.drafting.wizard.fields import typed_of
+from portal.drafting.wizard.questions import answers, questions
+from portal.drafting.wizard.steps import Known, Member, assembled, parts_of
+from portal.letters.pdf.labels import WORDS
+
+EXAMPLE = ROOT / "portal" / "rehearsal" / "example" / "brief.toml"
+DAY = date(2026, 11, 20)
+NAMES = {"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"}
+
+
+@pytest.fixture(scope="module")
+def source():
+    return EXAMPLE.read_text(encoding="utf-8")
+
+
+@pytest.fixture(scope="module")
+def brief(source):
+    return read_toml(source.encode())
+
+
+def text_of(document, language, section):
+    return " ".join(
+        block.text for one in document.sections[language] if one.id == section for block in one.blocks
+    )
+
+
+def test_the_example_makes_a_letter_with_all_five_elements(brief):
+    document = compose(brief, NAMES, on=DAY).document
+    assert problems(document) == ()
+    assert [section.id for section in document.sections["en"]] == [
+        "standing", "facts", "finding", "law", "frame", "demands", "talks", "rights",
+    ]  # fmt: skip
+    assert "Fictional Content Association" in text_of(document, "en", "standing")
+    assert "Fable Video 2" in text_of(document, "en", "facts")
+    assert "証拠1・2" in text_of(document, "ja", "facts")
+    assert "Article 21" in text_of(document, "en", "law")
+    assert "Article 30-4" in text_of(document, "en", "law")
+    assert "unreasonably prejudice" in text_of(document, "en", "law")
+    assert "afterwards" in text_of(document, "en", "frame")
+    assert [demand.number for demand in document.demands("ja")] == [1, 2, 3, 4, 5]
+    assert document.demands("en")[2].deadline == date(2026, 12, 18)
+    assert "ready" in text_of(document, "en", "talks")
+
+
+def test_permission_is_required_generally_and_never_without_that_word(brief):
+    document = compose(brief, NAMES, on=DAY).document
+    assert "prior permission of the rightholder is generally required" in text_of(document, "en", "law")
+    assert "原則として" in text_of(document, "ja", "law")
+    for language in document.languages:
+        assert "without prejudice" not in json.dumps(document.as_json(), ensure_ascii=False).lower(), language
+
+
+def test_no_count_and_no_empty_place(brief):
+    composition = compose(brief, NAMES, on=DAY)
+    text = json.dumps(composition.document.as_json(), ensure_ascii=False)
+    assert not SLOT.search(text.replace('{"', ""))
+    assert "36" not in text
+
+
+def test_every_passage_knows_its_clause(brief):
+    composition = compose(brief, NAMES, on=DAY)
+    places = {
+        f"{section.id}/{block.id}"
+        for section in composition.document.sections["en"]
+        for block in section.blocks
+    }
+    assert set(composition.origins) == places
+    known = {clause.id for clause in library()} | {""}
+    assert set(composition.origins.values()) <= known
+
+
+def test_same_input_same_text(brief):
+    assert compose(brief, NAMES, on=DAY).document.digest == compose(brief, NAMES, on=DAY).document.digest
+
+
+@pytest.mark.parametrize("tone", list(Tone))
+def test_every_tone_makes_a_whole_letter(brief, tone):
+    document = compose(dataclasses.replace(brief, tone=tone), NAMES, on=DAY).document
+    assert problems(document) == ()
+    assert {"request": "要望書", "notice": "申入書", "warning": "警告書"}[tone] in document.subject["ja"]
+
+
+def test_an_unverified_clause_is_refused(brief):
+    clauses = [
+        dataclasses.replace(clause, verified_on=None) if clause.id == "jp-output" else clause
+        for clause in library()
+    ]
+    with pytest.raises(Invalid) as caught:
+        compose(brief, NAMES, clauses, on=DAY)
+    assert {problem.where for problem in caught.value.problems} == {"jp-output"}
+
+
+@pytest.mark.parametrize(
+    "purpose", ["standing", "trigger", "finding", "law", "demands", "talks", "rights", "subject"]
+)
+def test_a_missing_part_is_named(brief, purpose):
+    clauses = [clause for clause in library() if clause.purpose != Purpose(purpose)]
+    with pytest.raises(Invalid):
+        compose(brief, NAMES, clauses, on=DAY)
+
+
+@pytest.mark.parametrize("jurisdiction", ["eu", "uk", "us"])
+def test_every_jurisdiction_makes_a_whole_letter(brief, jurisdiction):
+    document = compose(dataclasses.replace(brief, jurisdictions=(jurisdiction,)), NAMES, on=DAY).document
+    assert problems(document) == ()
+    whole = json.dumps(document.as_json(), ensure_ascii=False)
+    assert "Japan" not in whole
+    assert "日本" not in whole
+
+
+def test_each_law_has_its_own_passages_and_the_first_governs(brief):
+    composition = compose(dataclasses.replace(brief, jurisdictions=("eu", "jp")), NAMES, on=DAY)
+    document = composition.document
+    assert [section.id for section in document.sections["en"]][3:6] == ["law", "law-jp", "frame"]
+    assert "European Union" in text_of(document, "en", "law")
+    assert "Article 30-4" in text_of(document, "en", "law-jp")
+    answers = [clause for place, clause in composition.origins.items() if place.startswith("frame/")]
+    assert answers == ["any-frame-opt-out-1", "eu-frame-opt-out", "jp-frame-opt-out", "any-frame-opt-out-2"]
+
+
+def test_clauses_that_exclude_each_other_are_refused(brief):
+    demands = (Demand("answer-claims", None, None), Demand("answer-claims-by-channel", None, None))
+    asked = dataclasses.replace(brief, demands=demands, channel={"en": "the form", "ja": "フォーム"})
+    with pytest.raises(Invalid) as caught:
+        compose(asked, NAMES, on=DAY)
+    assert [problem.where for problem in caught.value.problems] == ["answer-claims-by-channel"]
+
+
+def test_a_passage_that_is_asked_for_takes_the_place_of_the_usual_one(brief):
+    british = dataclasses.replace(brief, jurisdictions=("uk",), clauses=("uk-trained-there",))
+    used = set(compose(british, NAMES, on=DAY).origins.values())
+    assert "uk-trained-there" in used
+    assert "uk-territory" not in used
+
+
+def test_what_a_clause_speaks_of_has_to_be_in_the_brief(brief):
+    asked = dataclasses.replace(brief, demands=(Demand("answer-claims-by-channel", None, None),))
+    with pytest.raises(Invalid) as caught:
+        compose(asked, NAMES, on=DAY)
+    assert {problem.where for problem in caught.value.problems} == {"channel"}
+
+
+def test_a_clause_is_not_used_before_its_day(brief):
+    with pytest.raises(Invalid) as caught:
+        compose(dataclasses.replace(brief, jurisdictions=("eu",)), NAMES, on=date(2025, 8, 1))
+    assert "eu-ai-act-policy" in {problem.where for problem in caught.value.problems}
+
+
+@pytest.mark.parametrize(
+    ("publication", "words"),
+    [(None, None), ("nothing", None), ("letter", "without"), ("names", "with the names")],
+)
+def test_the_addressee_is_told_what_goes_public(brief, publication, words):
+    publication = publication and Publication(publication)
+    document = compose(dataclasses.replace(brief, publication=publication), NAMES, on=DAY).document
+    told = [
+        block.text for block in document.sections["en"][0].blocks if "make this letter public" in block.text
+    ]
+    assert len(told) == (words is not None)
+    assert words is None or words in told[0]
+
+
+def test_names_that_look_like_marks_stay_names(brief):
+    product = dataclasses.replace(brief.product, names={"en": "Fable*2*", "ja": "Fable*2*"}, version="3")
+    document = compose(dataclasses.replace(brief, product=product), NAMES, on=DAY).document
+    assert "Fable*2*" in document.subject["en"]
+    assert "released version 3 of Fable*2*" in plain(document.sections["en"][1].blocks[0].text)
+    assert "「Fable*2*」バージョン3" in plain(document.sections["ja"][1].blocks[0].text)
+
+
+@pytest.mark.parametrize("day", [date(2026, 12, 18), "2026-12-18"])
+def test_a_deadline_is_shown_as_it_is_printed(day):
+    printed = {language: WORDS["by_deadline"][language] for language in ("en", "ja")}
+    assert due_in_words(day, "en") == printed["en"].format(date="18 December 2026")
+    assert due_in_words(day, "ja") == printed["ja"].format(date="2026年12月18日")
+
+
+def test_what_people_type_keeps_its_asterisks(brief):
+    typed = {"en": "It said *hello*^[1].", "ja": "*こんにちは*^[1]と出力されました。"}
+    fact = dataclasses.replace(brief.facts[0], text=typed, exhibits=())
+    demand = Demand(None, typed, None)
+    document = compose(dataclasses.replace(brief, facts=(fact,), demands=(demand,)), NAMES, on=DAY).document
+    for language, words in typed.items():
+        assert plain(document.sections[language][1].blocks[1].text) == words
+        assert plain(document.demands(language)[0].text) == words
+
+
+def test_own_words_of_a_demand(brief, source):
+    changed = source.replace('clause = "answer-claims"', 'text = { en = "Do a thing.", ja = "あること。" }')
+    document = compose(read_toml(changed.encode()), NAMES, on=DAY).document
+    assert document.demands("en")[3].text == "Do a thing."
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "where"),
+    [
+        ("launched = 2026-09-30", "launched = 2026-99-30", "line 46"),
+        ("launched = 2026-09-30", 'launched = "soon"', "product.launched"),
+        ('clause = "answer-claims"', "", "demands[4]"),
+        ("exhibits = [3]", "exhibits = [7]", "facts[2].exhibits"),
+        ("exhibits = [3]", "exhibits = []", "facts[2].exhibits"),
+        ('tone = "request"', 'tone = "angry"', "tone"),
+        ('tone = "request"', 'tone = "request"\nfoo = 1', "foo"),
+        ("number = 3", "number = 9", "exhibits[3].number"),
+        ("2026-10-03T08:22:13Z", "2026-10-03T08:22:13", "exhibits[3].captured_at"),
+        ('prevails = "ja"', 'prevails = "fr"', "prevails"),
+        ('format = "rensho/brief/1"', 'format = "x"', "format"),
+        ("general Counsel".title(), "A\u202eB", "addressee.office.en"),
+    ],
+)
+def test_a_bad_brief_says_line_and_field(source, old, new, where):
+    assert old in source
+    with pytest.raises(Invalid) as caught:
+        read_toml(source.replace(old, new, 1).encode(), "my.toml")
+    places = [problem.where for problem in caught.value.problems]
+    assert any(where in place and place.startswith("my.toml") for place in places), places
+
+
+def test_a_bad_field_of_a_list_has_its_own_line(source):
+    changed = source.replace("exhibits = [3]", "exhibits = [7]")
+    with pytest.raises(Invalid) as caught:
+        read_toml(changed.encode())
+    line = changed[: changed.index("exhibits = [7]")].count("\n") + 1
+    assert caught.value.problems[0].where == f"brief.toml, line {line}, facts[2].exhibits"
+
+
+EVERYTHING = """
+jurisdictions = ["us", "eu"]
+publication = "letter"
+paper = "letter"
+translation = "annex"
+clauses = ["us-publicity"]
+channel = { en = "the form", ja = "フォーム" }
+"""
+AGENT = """
+language = "ja"
+agent = { names = { en = "Agents LLC", ja = "Agents LLC" }, address = { en = ["1 Street", "City"] } }
+"""
+FLAGSHIPS = """
+[[coalition.flagships]]
+member = "髙橋映像株式会社"
+works = ["霧の灯台守"]
+"""
+
+
+@pytest.fixture(scope="module")
+def full(source):
+    """A brief with every field there is."""
+    changed = source.replace('jurisdiction = "jp"', EVERYTHING).replace('publication = "names"', "")
+    changed = changed.replace("categories = true", f"categories = true\n{FLAGSHIPS}")
+    changed = changed.replace("[addressee]", f"[addressee]\n{AGENT}").replace(
+        "[product]", '[product]\nversion = "2"'
+    )
+    return read_toml(changed.encode())
+
+
+def test_a_brief_survives_json(brief, full):
+    for one in (brief, full):
+        assert from_json(json.loads(json.dumps(one.as_json()))) == one
+    assert full.jurisdiction == "us"
+    assert all(value for value in vars(full).values())
+    assert all(value for value in vars(full.addressee).values() if value != full.addressee.person)
+
+
+def test_a_brief_survives_a_file(brief, full):
+    for one in (brief, full):
+        assert read_toml(toml_of(one.as_json()).encode()) == one
+
+
+def test_a_brief_survives_the_pages(full):
+    """Each step's fields, filled in as a page shows them and read again, give the same brief."""
+    members = (Member({"ja": "髙橋映像株式会社"}, "髙橋映像株式会社", "animation"),)
+    plain = full.as_json()
+    known = Known(full.title, plain["addressee"], tuple(plain["exhibits"]), members, library())
+    parts = {}
+    for step, part in parts_of(plain, known).items():
+        groups = questions(step, part, known, full.languages, "en")
+        typed = {one.name: typed_of(one) for group in groups for one in group.questions}
+        parts[step] = answers(step, groups, typed)
+    again = from_json(assembled(parts, known))
+    assert again == dataclasses.replace(full, languages=("ja", "en")), "the addressee's language comes first"
+
+
+def test_bytes_that_are_no_text_are_refused():
+    with pytest.raises(Invalid) as caught:
+        read_toml("a = 1\nb = \x82".encode("latin-1"))
+    assert caught.value.problems[0].where == "brief.toml, line 2"
+
+
+@pytest.mark.parametrize(
+    ("numbers", "en", "ja"),
+    [((), "", ""), ((1,), "Exhibit 1", "証拠1"), ((1, 2, 5), "Exhibits 1, 2 and 5", "証拠1・2・5")],
+)
+def test_exhibits_in_words(numbers, en, ja):
+    assert exhibits_in_words(numbers, "en") == en
+    assert exhibits_in_words(numbers, "ja") == ja

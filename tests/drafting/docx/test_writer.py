@@ -1,0 +1,136 @@
+"""The Word file of a revision: what it says, and that it is the same each time."""
+
+import io
+import zipfile
+from datetime import date
+
+from hypothesis import given
+from hypothesis import strategies as st
+from lxml import etree
+
+from portal.drafting.docx.structure import NOTE_MARK, bookmarks, chars_of, passages
+from portal.drafting.text import markup
+from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.text.markup import Span, SpanKind
+from tests.drafting.docx.word_editor import Word, part, q
+from tests.drafting.docx.word_letter import LETTER, after, back, exported, read_aloud, replace
+
+
+def paragraphs(data):
+    return list(Word(data).body.iter(q("p")))
+
+
+def val(parent, *path):
+    found = parent.find("/".join(q(one) for one in path))
+    return None if found is None else found.get(q("val"))
+
+
+def test_the_same_revision_gives_the_same_bytes():
+    assert exported() == exported()
+    with zipfile.ZipFile(io.BytesIO(exported())) as archive:
+        assert {one.date_time for one in archive.infolist()} == {(1980, 1, 1, 0, 0, 0)}
+        assert archive.namelist()[0] == "[Content_Types].xml"
+
+
+def test_it_has_both_languages_one_after_the_other_and_says_first_how_it_comes_back():
+    word = Word(exported())
+    texts = word.texts()
+    english, japanese = (read_aloud(after(back(exported()), code), code) for code in ("en", "ja"))
+    assert texts == english + japanese
+    assert "open revision 3" in word.live(next(word.body.iter(q("p"))))
+
+
+def test_headings_and_demands_are_numbered_by_word():
+    found = [
+        (val(one, "pPr", "pStyle"), val(one, "pPr", "numPr", "numId"))
+        for one in paragraphs(exported())
+        if one.find(f"{q('pPr')}/{q('numPr')}") is not None
+    ]
+    one = [("Heading1", "1"), ("Heading1", "1"), ("ListNumber", "2"), ("ListNumber", "2"), ("Heading1", "1")]
+    assert found == one + [(style, str(int(number) + 2)) for style, number in one]
+
+
+def test_emphasis_and_footnotes_are_words_own():
+    english = next(one for one in paragraphs(exported()) if "three clips" in "".join(one.itertext()))
+    (run,) = [one for one in english.iter(q("r")) if val(one, "rPr", "rStyle") == "Emphasis"]
+    assert "".join(run.itertext()) == "each of them"
+    notes = etree.fromstring(part(exported(), "word/footnotes.xml"))
+    assert ["".join(one.itertext()).strip() for one in notes][2:] == [
+        "As far as the Members know.",
+        "会員の知る限りです。",
+    ]
+
+
+def test_every_run_has_its_language_and_japanese_its_fonts():
+    for paragraph in paragraphs(exported()):
+        for run in paragraph.findall(q("r")):
+            if run.find(q("t")) is None:
+                continue
+            language = run.find(f"{q('rPr')}/{q('lang')}").get(q("val"))
+            fonts = run.find(f"{q('rPr')}/{q('rFonts')}")
+            assert (language, fonts is not None) in {("en-GB", False), ("ja-JP", True)}
+
+
+def test_each_passage_is_in_a_bookmark_that_names_it():
+    names = [one.get(q("name")) for one in Word(exported()).body.iter(q("bookmarkStart"))]
+    assert len(set(names)) == len(names) == len(passages(LETTER, 3))
+    assert {"en_demands_d1", "ja_demands_d1", "ja_facts", "en_subject"} <= set(names)
+
+
+def test_a_bookmark_is_never_longer_than_word_takes():
+    section = LETTER.sections["en"][0]
+    twins = tuple(replace(section, id="a-very-long-name-of-a-section-indeed-" + x) for x in "ab")
+    document = replace(LETTER, languages=("en",), sections={"en": twins})
+    names = list(bookmarks(passages(document, 1)).values())
+    assert len(set(names)) == len(names)
+    assert all(len(one) <= 40 and one.replace("_", "").isalnum() for one in names)
+
+
+def test_it_says_of_which_revision_it_is_and_tracks_changes():
+    about = part(exported(), "docProps/custom.xml").decode()
+    assert LETTER.digest in about
+    assert "trackRevisions" in part(exported(), "word/settings.xml").decode()
+    for number, words in ((1, "Revision 3"), (2, "第3版")):
+        header = part(exported(), f"word/header{number}.xml").decode()
+        assert words in header
+        assert "NUMPAGES" in header
+
+
+SPAN = st.one_of(
+    st.builds(
+        Span, st.just(SpanKind.words), st.text(st.sampled_from("ab \\*^[]。会"), min_size=1, max_size=8)
+    ),
+    st.builds(
+        Span,
+        st.sampled_from([SpanKind.emphasis, SpanKind.note]),
+        st.text(st.sampled_from("ab\\*^[]。会"), min_size=1, max_size=8),
+    ),
+)
+
+
+@given(st.lists(SPAN, max_size=6))
+def test_every_character_knows_where_it_stands_in_the_source(spans):
+    source = markup.written(tuple(spans))
+    chars = chars_of(source)
+    read = "".join(NOTE_MARK if one.kind is SpanKind.note else one.text for one in markup.spans(source))
+    assert "".join(one.text for one in chars) == read
+    end = 0
+    for one in chars:
+        assert end <= one.start < one.end
+        end = one.end
+        taken = source[one.start : one.end]
+        assert taken in {one.text, f"\\{one.text}"} or (taken.startswith("^[") and taken.endswith("]"))
+        for inner in one.note or ():
+            assert source[inner.start : inner.end] in {inner.text, f"\\{inner.text}"}
+
+
+@given(st.lists(SPAN, min_size=1, max_size=6))
+def test_whatever_a_paragraph_holds_goes_out_and_comes_back(spans):
+    source = markup.written(tuple(spans)).strip()
+    if not markup.plain(source).strip():
+        return
+    block = Block("d1", BlockKind.demand, source, 1, date(2026, 12, 18))
+    section = replace(LETTER.sections["en"][0], blocks=(block,))
+    document = replace(LETTER, languages=("en",), subject={"en": "Request"}, sections={"en": (section,)})
+    reading = back(exported(document), document)
+    assert (reading.changes, reading.unplaced) == ((), ())

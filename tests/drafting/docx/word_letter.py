@@ -1,0 +1,112 @@
+"""A short letter in two languages for files that go to Word and come back."""
+
+from dataclasses import replace
+from datetime import UTC, date, datetime
+
+from portal.drafting.docx import package, reader, writer
+from portal.drafting.docx.writer import About
+from portal.drafting.text import markup
+from portal.drafting.text.document import Block, BlockKind, Document, Section, check
+from portal.drafting.text.edits import applied
+from portal.drafting.text.plain_text import Edited
+
+ABOUT = About(letter=1, revision=3, published_at=datetime(2026, 11, 21, 9, tzinfo=UTC))
+
+
+def section(name, heading, *texts):
+    blocks = [
+        Block(f"p{n}", BlockKind.paragraph, one)
+        if isinstance(one, str)
+        else Block(f"d{one[0]}", BlockKind.demand, one[1], *(one[0], *one[2:]))
+        for n, one in enumerate(texts, 1)
+    ]
+    return Section(name, heading, tuple(blocks))
+
+
+LETTER = check(
+    Document(
+        ("en", "ja"),
+        "en",
+        {"en": "Request concerning Fable Video 2", "ja": "「Fable Video 2」に関する要望書"},
+        {
+            "en": (
+                section(
+                    "facts",
+                    "What has been observed",
+                    "The Members have seen three clips, and *each of them* resembles one of their works.",
+                    "Nobody asked them for permission^[As far as the Members know.] before the release.",
+                    "They state this to the best of their knowledge.",
+                ),
+                section(
+                    "demands",
+                    "Requests",
+                    "The Members therefore ask the Company to do the following.",
+                    (1, "To stop training on their works.", date(2026, 12, 18)),
+                    (2, "To name a person who answers."),
+                ),
+                section(
+                    "talks", "Our readiness to talk", "The Association would be glad to meet the Company."
+                ),
+            ),
+            "ja": (
+                section(
+                    "facts",
+                    "確認された事実",
+                    "会員は三つの映像を確認しており、*そのいずれも*会員の著作物に類似しています。",
+                    "公開前に許諾を求められた会員はありません^[会員の知る限りです。]。",
+                    "以上は、会員の知る限りの事実です。",
+                ),
+                section(
+                    "demands",
+                    "要望事項",
+                    "そこで、会員は貴社に次の事項を要望いたします。",
+                    (1, "会員の著作物を用いた学習を停止すること。", date(2026, 12, 18)),
+                    (2, "回答の担当者を定めること。"),
+                ),
+                section("talks", "協議について", "当団体は、貴社との協議の機会を歓迎いたします。"),
+            ),
+        },
+    )
+)
+
+
+def exported(document=LETTER):
+    return writer.write(document, ABOUT)
+
+
+def back(data, document=LETTER):
+    return reader.read(package.opened(data), document, ABOUT.revision)
+
+
+def after(reading, language, document=LETTER):
+    """The text once every change of the language is accepted."""
+    changes = [one.change for one in reading.changes if one.language == language]
+    return applied(Edited(document.subject[language], document.sections[language]), changes)
+
+
+def read_aloud(text, language):
+    """Subject, headings and paragraphs as they stand in a Word file, without footnotes."""
+    found = [text.subject]
+    for one in text.sections:
+        found.append(one.heading)
+        for block in one.blocks:
+            due = (
+                ""
+                if block.deadline is None
+                else f" [{'期限' if language == 'ja' else 'by'} {block.deadline}]"
+            )
+            found.append(markup.plain(block.text) + due)
+    return found
+
+
+def all_aloud(reading, document=LETTER):
+    """All languages one after the other; a language that is missing in the file is left out."""
+    return [
+        line
+        for language in document.languages
+        if language not in reading.missing
+        for line in read_aloud(after(reading, language, document), language)
+    ]
+
+
+__all__ = ["ABOUT", "LETTER", "after", "all_aloud", "back", "exported", "read_aloud", "replace"]

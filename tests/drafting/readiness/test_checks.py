@@ -1,0 +1,221 @@
+"""The readiness check of a letter's text: from a letter that passes, one thing is broken, and just that is named."""
+
+from dataclasses import replace
+from datetime import date
+
+import pytest
+
+from portal.config import ROOT
+from portal.drafting.composition.brief import Coalition, Flagship, read_toml
+from portal.drafting.composition.clauses import library
+from portal.drafting.composition.composer import compose
+from portal.drafting.readiness.checks import CHECKS, Given, Standing, check, may_open
+from portal.drafting.readiness.consistency_checks import country_of
+from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.wizard.steps import EXAMPLES
+from portal.rehearsal.example_letters import brief_of
+from portal.rehearsal.inputs import example_association
+
+NAMES = {"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"}
+TODAY = date(2026, 11, 21)
+MEMBER = {"en": "Aozora Animation Inc.", "ja": "青空アニメーション株式会社"}
+EXAMPLE = ROOT / "portal" / "rehearsal" / "example" / "brief.toml"
+STOP, MIND = Standing.stop, Standing.mind
+
+
+def given():
+    coalition = Coalition(flagships=(Flagship(MEMBER["ja"], ("星空ニュース劇場",)),))
+    brief = replace(read_toml(EXAMPLE.read_bytes()), coalition=coalition)
+    draft = compose(brief, NAMES, on=TODAY)
+    return Given(
+        document=draft.document,
+        brief=brief,
+        association=NAMES,
+        origins=draft.origins,
+        clauses={one.id: one for one in library()},
+        exhibits=frozenset(one.number for one in brief.exhibits),
+        members=(MEMBER,),
+        country="US",
+        today=TODAY,
+        due=date(2026, 12, 5),
+    )
+
+
+GOOD = given()
+
+
+def changed(change, *languages):
+    """The letter with each block replaced by what *change* makes of section id and block; None: it goes."""
+    document = GOOD.document
+    sections = {}
+    for language in document.languages:
+        sections[language] = document.sections[language]
+        if language in (languages or document.languages):
+            new = (
+                replace(one, blocks=tuple(b for b in (change(one.id, b) for b in one.blocks) if b))
+                for one in document.sections[language]
+            )
+            sections[language] = tuple(one for one in new if one.blocks)
+    return replace(GOOD, document=replace(document, sections=sections))
+
+
+def without(section, *blocks):
+    return changed(lambda s, b: None if s == section and (not blocks or b.id in blocks) else b)
+
+
+def words(old, new, *languages):
+    """Other words, which have to be there."""
+    before = GOOD.document
+    result = changed(lambda _, b: replace(b, text=b.text.replace(old, new)), *languages)
+    assert result.document != before, old
+    return result
+
+
+def added(section, english, japanese, kind=BlockKind.paragraph):
+    """One passage more, at the end of a section."""
+    document = GOOD.document
+    sections = {}
+    for language, text in (("en", english), ("ja", japanese)):
+        number = len(document.demands(language)) + 1 if kind is BlockKind.demand else None
+        block = Block("new", kind, text, number)
+        sections[language] = tuple(
+            replace(one, blocks=(*one.blocks, block)) if one.id == section else one
+            for one in document.sections[language]
+        )
+    return replace(GOOD, document=replace(document, sections=sections))
+
+
+def demand(english, japanese):
+    return added("demands", english, japanese, BlockKind.demand)
+
+
+def due(day):
+    return changed(lambda _, b: replace(b, deadline=day) if b.deadline else b)
+
+
+def plain_facts():
+    """The same facts, all of them believed and none shown."""
+
+    def one(section, block):
+        if section != "facts" or ("xhibit" not in block.text and "証拠" not in block.text):
+            return block
+        text = {True: "We believe that it is so.", False: "そのように考えております。"}[
+            block.text.isascii() or "E" in block.text
+        ]
+        return replace(block, text=text)
+
+    return changed(one)
+
+
+def unverified(purpose):
+    clauses = {
+        key: replace(one, verified_on=None, released_on=None) if one.id == purpose else one
+        for key, one in GOOD.clauses.items()
+    }
+    return replace(GOOD, clauses=clauses)
+
+
+def brief(**change):
+    return replace(GOOD, brief=replace(GOOD.brief, **change))
+
+
+BROKEN = {
+    "nobody writes": (without("standing"), {"sender", "categories"}, MIND),
+    "no name": (words("Fictional Content Association", "This association", "en"), {"sender"}, MIND),
+    "no name, Japanese": (words("一般社団法人架空コンテンツ協会", "弊協会", "ja"), {"sender"}, MIND),
+    "no fields": (words("animation, publishing, music and games", "many fields", "en"), {"categories"}, MIND),
+    "no product": (without("facts", "p1"), {"product"}, MIND),
+    "no date of the release": (words("2026年9月30日、", "", "ja"), {"product", "numbers"}, STOP),
+    "no example": (plain_facts(), {"example"}, MIND),
+    "no law": (without("law"), {"law"}, MIND),
+    "no frame": (without("frame"), {"frame"}, MIND),
+    "another frame": (brief(frames=("opt-out", "style")), {"frame"}, MIND),
+    "no demands": (without("demands"), {"demands"}, STOP),
+    "no talks": (without("talks"), {"talks"}, MIND),
+    "a demand and so on": (demand("Stop the training, the copying, etc.", "学習、複製などを中止すること。"), {"concrete"}, MIND),
+    "appropriate measures": (demand("Take appropriate measures against this.", "適切な措置を講ずること。"), {"concrete"}, MIND),
+    "no verb": (demand("Full transparency about everything.", "完全な透明性。"), {"concrete"}, MIND),
+    "a fact without exhibit": (added("facts", "The Company copied a series.", "貴社はあるシリーズを複製されました。"), {"facts"}, MIND),
+    "an exhibit that is not there": (words("Exhibit 4", "Exhibit 3", "en"), {"numbers"}, STOP),
+    "an exhibit fewer": (replace(GOOD, exhibits=frozenset({1, 2, 3})), {"exhibits"}, STOP),
+    "braces": (words("a trade association", "{kind}", "en"), {"slots"}, STOP),
+    "to be done": (added("talks", "Please call TBD.", "●●までご連絡ください。"), {"slots"}, STOP),
+    "not translated": (changed(lambda s, b: replace(b, text="We are ready to talk.") if s == "talks" else b, "ja"), {"languages", "talks"}, STOP),
+    "a paragraph less": (changed(lambda s, b: None if (s, b.id) == ("law", "p4") else b, "ja"), {"languages"}, STOP),
+    "another date": (words("2 October 2026", "3 October 2026", "en"), {"numbers"}, STOP),
+    "another date, Japanese": (words("2026年10月2日", "令和8年10月3日", "ja"), {"numbers"}, STOP),
+    "the same date in kanji": (words("2026年10月2日", "令和八年十月二日", "ja"), set(), None),
+    "another article": (words("第23条", "第24条", "ja"), {"numbers"}, STOP),
+    "another amount": (added("talks", "An expert costs 5 million yen.", "専門家の費用は50万円です。"), {"numbers"}, STOP),
+    "an unverified clause": (unverified("jp-reproduction"), {"clauses"}, STOP),
+    "no hedge": (words("may constitute", "constitutes", "en"), {"hedges"}, MIND),
+    "no hedge, Japanese": (words("原則として、", "", "ja"), {"hedges"}, MIND),
+    "due before it is sent": (due(date(2026, 11, 21)), {"deadlines"}, STOP),
+    "due before the vote ends": (due(date(2026, 12, 4)), {"deadlines"}, MIND),
+    "due on a Sunday": (due(date(2026, 12, 20)), {"deadlines"}, MIND),
+    "due on Christmas": (due(date(2026, 12, 25)), {"deadlines"}, MIND),
+    "without prejudice": (added("rights", "This letter is written without prejudice.", "本書は和解協議用の書面です。"), {"admits"}, STOP),
+    "an admission": (added("rights", "The Members accept that training was lawful.", "会員は、学習が適法であったことを認めます。"), {"admits"}, MIND),
+    "a waiver": (added("rights", "The Members waive all claims for the past.", "会員は、過去の請求を放棄いたします。"), {"admits"}, MIND),
+    "a flagship that left": (replace(GOOD, members=()), {"flagships"}, MIND),
+    "no flagship": (brief(coalition=Coalition()), {"flagships"}, MIND),
+    "a boycott": (added("talks", "Until then none of the Members will license.", "それまで会員は一致して許諾を拒否します。"), {"competition"}, STOP),
+}  # fmt: skip
+
+
+def test_the_example_passes():
+    items = check(GOOD)
+    assert [one.code for one in items if one.standing is not Standing.good] == []
+    assert [one.code for one in items] == [code for code, _, _ in CHECKS]
+    assert may_open(items)
+
+
+@pytest.mark.parametrize("jurisdiction", EXAMPLES)
+def test_every_example_passes(jurisdiction):
+    brief = brief_of(jurisdiction)
+    draft = compose(brief, NAMES, on=TODAY)
+    letter = replace(
+        GOOD,
+        document=draft.document,
+        brief=brief,
+        origins=draft.origins,
+        exhibits=frozenset(one.number for one in brief.exhibits),
+        members=tuple(one["names"] for one in example_association()["member"]),
+        country=country_of(brief.addressee.address),
+    )
+    assert letter.country == {"jp": "US", "uk": "GB", "us": "US", "eu": "DE"}[jurisdiction]
+    wrong = {one.code for one in check(letter) if one.standing is not Standing.good}
+    assert wrong <= ({"flagships"} if not brief.coalition.flagships else set())
+
+
+@pytest.mark.parametrize("name", BROKEN)
+def test_what_is_broken_is_named_and_nothing_else(name):
+    letter, codes, worst = BROKEN[name]
+    items = [one for one in check(letter) if one.standing is not Standing.good]
+    assert {one.code for one in items} == codes, [
+        (one.code, str(one.where), str(one.sentence)) for one in items
+    ]
+    assert may_open(items) is (worst is not STOP)
+    assert all(one.fix for one in items)
+
+
+def test_the_table_breaks_everything():
+    assert {code for _, codes, _ in BROKEN.values() for code in codes} == {code for code, _, _ in CHECKS}
+
+
+def test_the_passage_is_named():
+    (item,) = (one for one in check(words("第23条", "第24条", "ja")) if one.language == "ja")
+    assert (str(item.where), item.language) == ("“法的な考え方”, paragraph 5", "ja")
+
+
+def test_what_counsel_cleared_is_clear():
+    letter = added("talks", "A joint refusal is not meant.", "共同の取引拒絶を意味するものではありません。")
+    assert not may_open(check(letter))
+    texts = {one.text for some in letter.document.sections.values() for s in some for one in s.blocks}
+    assert may_open(check(replace(letter, cleared=frozenset(texts))))
+
+
+def test_an_unknown_country_has_its_weekend():
+    assert may_open(check(replace(GOOD, country="")))
+    (item,) = (one for one in check(replace(due(date(2026, 12, 20)), country="")) if one.code == "deadlines")
+    assert item.standing is Standing.mind

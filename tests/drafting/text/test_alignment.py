@@ -1,0 +1,91 @@
+"""A passage is found again when others come and go, when it moves, and when it is reworded."""
+
+from hypothesis import given
+from hypothesis import strategies as st
+
+from portal.drafting.text.alignment import continued, followed, keep_ids
+from portal.drafting.text.document import Block, BlockKind, Document, Section
+
+TEXTS = {
+    "stop": "The Company stops using the works of the Members for training.",
+    "tell": "It tells the Association which works of the Members were used, and since when.",
+    "filter": "Output in which a work can be recognised is kept from the users of the Service.",
+    "opt": "事後の申出による除外では足りません。",
+    "law": "著作権法第21条により、著作者はその著作物を複製する権利を専有します。",
+}
+
+
+def sections(**given_):
+    return tuple(
+        Section(one, one, tuple(Block(f"p{n}", BlockKind.paragraph, text) for n, text in enumerate(texts, 1)))
+        for one, texts in given_.items()
+    )
+
+
+def document(**given_):
+    made = sections(**given_)
+    return Document(("en", "ja"), "en", {"en": "S", "ja": "S"}, {"en": made, "ja": made})
+
+
+def test_a_paragraph_before_it_moves_no_comment():
+    old, new = (
+        sections(facts=[TEXTS["stop"], TEXTS["tell"]]),
+        sections(facts=["Now.", TEXTS["stop"], TEXTS["tell"]]),
+    )
+    assert continued(old, new) == {("facts", "p2"): ("facts", "p1"), ("facts", "p3"): ("facts", "p2")}
+
+
+def test_reworded_moved_and_gone():
+    first = sections(facts=[TEXTS["stop"], TEXTS["tell"]], law=[TEXTS["law"], TEXTS["opt"]])
+    second = sections(
+        facts=[TEXTS["tell"].replace("tells", "informs")], law=[TEXTS["opt"], TEXTS["law"], TEXTS["stop"]]
+    )
+    assert followed(("facts", "p1"), [first, second]) == ("law", "p3")
+    assert followed(("facts", "p2"), [first, second]) == ("facts", "p1")
+    assert followed(("law", "p2"), [first, second]) == ("law", "p1")
+    third = sections(facts=[TEXTS["filter"]], law=[TEXTS["law"]])
+    assert followed(("facts", "p2"), [first, second, third]) is None
+    assert followed(("law", "p1"), [first, second, third]) == ("law", "p1")
+    assert followed(("law", ""), [first, second, third]) == ("law", "")
+    assert followed(("law", ""), [first, sections(facts=["A"])]) is None
+
+
+def test_ids_stay_and_are_never_used_again():
+    first = document(facts=[TEXTS["stop"], TEXTS["tell"]])
+    second = keep_ids(first, document(facts=[TEXTS["filter"], TEXTS["tell"]]))
+    assert [block.id for block in second.sections["ja"][0].blocks] == ["p3", "p2"]
+    used = {("facts", "p1"), ("facts", "p2"), ("facts", "p3")}
+    third = keep_ids(second, document(facts=[TEXTS["tell"], TEXTS["opt"]]), used)
+    assert [block.id for block in third.sections["en"][0].blocks] == ["p2", "p4"]
+
+
+@given(
+    st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
+    st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
+)
+def test_the_same_text_gets_the_same_ids_again(first, second):
+    """So that its digest is the same, however the editing format counts its paragraphs."""
+    names = "abc"
+    older = document(**dict(zip(names, first, strict=False)))
+    counted = document(**dict(zip(names, second, strict=False)))
+    published = keep_ids(older, counted)
+    assert keep_ids(published, counted).digest == published.digest
+
+
+@given(st.permutations(list(TEXTS.values())), st.integers(0, 5))
+def test_however_they_are_ordered_each_is_found(order, cut):
+    old = sections(a=list(TEXTS.values()))
+    new = sections(a=order[:cut], b=order[cut:])
+    texts = {
+        (section.id, block.id): block.text
+        for some in (old, new)
+        for section in some
+        for block in section.blocks
+    }
+    found = continued(old, new)
+    assert len(found) == len(TEXTS)
+    for here, there in found.items():
+        old_text = next(block.text for block in old[0].blocks if ("a", block.id) == there)
+        new_text = next(b.text for s in new for b in s.blocks if (s.id, b.id) == here)
+        assert old_text == new_text
+    assert texts

@@ -1,0 +1,120 @@
+"""A change does what it says, together with others and after the text was edited."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from portal.drafting.text.document import Block, BlockKind, Section
+from portal.drafting.text.edits import Change, ChangeKind, Clash, applied, carried, reworded, source_at
+from portal.drafting.text.plain_text import Edited
+
+ANY = st.text(st.sampled_from("ab 会員。1"), max_size=20)
+P1, P2, D1 = ("facts", "p1"), ("facts", "p2"), ("facts", "d1")
+TEXT = Edited(
+    "Request",
+    (
+        Section(
+            "facts",
+            "Facts",
+            (
+                Block("p1", BlockKind.paragraph, "The Members have seen three clips."),
+                Block("p2", BlockKind.paragraph, "They ask the Company to answer."),
+                Block("d1", BlockKind.demand, "Stop.", 1),
+            ),
+        ),
+        Section("law", "Law", (Block("p1", BlockKind.paragraph, "著作権法第21条によります。"),)),
+    ),
+)
+
+
+def read(text):
+    return [(block.number, block.text) for section in text.sections for block in section.blocks]
+
+
+@given(ANY, ANY)
+def test_a_rewording_makes_one_text_into_the_other(old, new):
+    text = Edited("S", (Section("a", "A", (Block("p1", BlockKind.paragraph, old),)),))
+    change = reworded(("a", "p1"), old, new)
+    assert source_at(applied(text, [change]), ("a", "p1")) == new
+    assert len(change.text) <= len(new)
+
+
+def test_changes_of_every_kind_at_once():
+    after = applied(
+        TEXT,
+        [
+            reworded(("", ""), "Request", "Formal request"),
+            reworded(("law", ""), "Law", "The law"),
+            reworded(P1, TEXT.sections[0].blocks[0].text, "The Members have seen four clips."),
+            Change(ChangeKind.insert, P1, text="A new one."),
+            Change(ChangeKind.insert, ("facts", ""), text="Say when.", demand=True),
+            Change(ChangeKind.remove, P2),
+            Change(ChangeKind.move, ("law", "p1"), behind=D1),
+        ],
+    )
+    assert (after.subject, after.sections[1].heading, after.sections[1].blocks) == (
+        "Formal request",
+        "The law",
+        (),
+    )
+    assert read(after) == [
+        (1, "Say when."),
+        (None, "The Members have seen four clips."),
+        (None, "A new one."),
+        (2, "Stop."),
+        (None, "著作権法第21条によります。"),
+    ]
+    ids = [block.id for block in after.sections[0].blocks]
+    assert len(set(ids)) == len(ids)
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        [Change(ChangeKind.reword, P1, 0, 5, "x"), Change(ChangeKind.reword, P1, 3, 6, "y")],
+        [Change(ChangeKind.remove, P1), Change(ChangeKind.remove, P1)],
+        [Change(ChangeKind.remove, ("facts", "p9"))],
+        [Change(ChangeKind.reword, P1, 0, 500, "x")],
+        [Change(ChangeKind.move, P1)],
+    ],
+)
+def test_what_cannot_be_done_is_refused(changes):
+    with pytest.raises(Clash):
+        applied(TEXT, changes)
+
+
+def test_a_change_is_made_in_a_text_that_was_edited_since():
+    three = reworded(P1, "The Members have seen three clips.", "The Members have seen four clips.")
+    edited = applied(
+        TEXT,
+        [
+            Change(ChangeKind.insert, ("facts", ""), text="Something before."),
+            reworded(P1, "The Members have seen three clips.", "All Members have seen three clips."),
+        ],
+    )
+    later = carried(three, TEXT, edited)
+    assert read(applied(edited, [later]))[1] == (None, "All Members have seen four clips.")
+    assert carried(three, TEXT, applied(TEXT, [three])) is None  # done already, or by somebody else
+    assert carried(three, TEXT, applied(TEXT, [Change(ChangeKind.remove, P1)])) is None
+    move = Change(ChangeKind.move, P1, behind=("law", "p1"))
+    assert read(applied(edited, [carried(move, TEXT, edited)]))[-1] == (
+        None,
+        "All Members have seen three clips.",
+    )
+
+
+@given(st.lists(st.tuples(st.integers(0, 33), st.integers(0, 3), ANY), max_size=5))
+def test_rewordings_apart_are_the_same_one_by_one_or_at_once(given_):
+    """Each is made in what the ones before it left."""
+    source = TEXT.sections[0].blocks[0].text
+    changes, end = [], -1
+    for start, length, text in sorted(given_):
+        if start > end + 1 and start + length <= len(source):
+            changes.append(Change(ChangeKind.reword, P1, start, start + length, text))
+            end = start + length
+    at_once = source_at(applied(TEXT, changes), P1)
+    expected, shift = source, 0
+    for change in changes:
+        expected = expected[: change.start + shift] + change.text + expected[change.end + shift :]
+        shift += len(change.text) - (change.end - change.start)
+    assert at_once == expected

@@ -1,0 +1,97 @@
+"""The pages of the clause library: found by filters, written by staff, released by counsel."""
+
+import pytest
+from flask import Flask
+
+from portal.core.actor import Role
+from portal.drafting.filters import beginning
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import seated, submit
+from tests.drafting.composition.test_library import somebody
+
+WRITTEN = {
+    "id": "uk-voice", "purpose": "law", "jurisdiction": "uk", "tones": ["request", "notice"], "optional": "yes",
+    "text_en": "The Members generally\r\nhold this.", "text_ja": "会員は、原則として\r\nこのように考えております。",
+    "keep_en": "generally\r\n", "citation": "An Act, section 1", "source": "The Act", "order": "60",
+    "note": "Asked for by a member.",
+}  # fmt: skip
+
+
+def rows(html: str) -> list[str]:
+    return [text_of(one) for one in page(html).iter("tr")][1:]
+
+
+def test_a_clause_is_written_released_changed_and_waits_again(app: Flask) -> None:
+    staff = seated(app, somebody(Role.case_manager, "Fumi Example"))
+    counsel = seated(app, somebody(Role.counsel, "Nori Example"))
+    answer = submit(staff, "/clauses/new", **WRITTEN)
+    assert answer.status_code == 303
+    answer = staff.get("/clauses/uk-voice")
+    assert "The Members generally hold this." in answer.text
+    assert "会員は、原則としてこのように考えております。" in answer.text
+    assert "counsel has not released it" in answer.text
+    assert "Release these words" not in answer.text
+
+    shown = counsel.get("/clauses/uk-voice").text
+    (digest,) = (one.get("value") for one in page(shown).iter("input") if one.get("name") == "shown")
+    decision = {"do": "release", "shown": digest, "reason": ""}
+    decide = {"on": "/clauses/uk-voice"}
+    assert submit(counsel, "/clauses/uk-voice/decision", **decide, **decision).status_code == 422
+    decision["reason"] = "Read in the official text."
+    assert submit(counsel, "/clauses/uk-voice/decision", **decide, **decision).status_code == 303
+    answer = counsel.get("/clauses/uk-voice")
+    assert "Nori Example" in answer.text
+    assert "counsel has not released it" not in answer.text
+
+    changed = {name: value for name, value in WRITTEN.items() if name != "id"}
+    changed |= {"text_en": "The Members generally hold that.", "after": "1"}
+    assert submit(staff, "/clauses/uk-voice/edit", **changed).status_code == 303
+    answer = staff.get("/clauses/uk-voice")
+    assert "counsel has not released it" in answer.text
+    marked = [text_of(one) for tag in ("del", "ins") for one in page(answer.text).iter(tag)]
+    assert marked == ["this", "that"]
+    answer = submit(staff, "/clauses/uk-voice/edit", **changed)
+    assert answer.status_code == 409
+    assert "Somebody else" in answer.text
+
+
+def test_the_library_is_found_by_law_purpose_state_and_words(app: Flask) -> None:
+    staff = seated(app, somebody(Role.auditor, "Fumi Example"))
+    everything = rows(staff.get("/clauses").text)
+    assert len(everything) > 50
+    assert rows(staff.get("/clauses?state=unverified").text) == [
+        one for one in everything if "not verified" in one
+    ]
+    assert all("United Kingdom" in one for one in rows(staff.get("/clauses?under=uk&purpose=law").text))
+    assert len(rows(staff.get("/clauses?q=29A").text)) == 2
+    assert "No clause was found." in staff.get("/clauses?q=nothingatall").text
+
+
+def test_a_clause_that_is_not_fit_keeps_what_was_typed(app: Flask) -> None:
+    staff = seated(app, somebody(Role.case_manager, "Fumi Example"))
+    answer = submit(staff, "/clauses/new", **WRITTEN | {"text_en": "The {members} generally."})
+    assert answer.status_code == 422
+    assert "{members}" in answer.text
+    assert "このように" in answer.text
+
+
+@pytest.mark.parametrize(
+    ("text", "first"),
+    [
+        ("This is so. It is.", "This is so."),
+        ("On 17 U.S.C. § 107. Two v. Three. Four.", "On 17 U.S.C. § 107. Two v. Three."),
+        ("そうです。ほかも。", "そうです。"),
+        ("Only one", "Only one"),
+    ],
+)
+def test_a_clause_is_known_by_its_first_sentence(text: str, first: str) -> None:
+    assert beginning(text) == first
+
+
+def test_a_version_begins_from_the_newest(app: Flask) -> None:
+    staff = seated(app, somebody(Role.case_manager, "Fumi Example"))
+    root = page(staff.get("/clauses/uk-territory/edit").text)
+    texts = {one.get("name"): "".join(one.itertext()).strip() for one in root.iter("textarea")}
+    assert texts["text_en"].startswith("The 1988 Act governs")
+    assert "at first instance" in texts["keep_en"].splitlines()
+    assert staff.get("/clauses/no-such").status_code == 404

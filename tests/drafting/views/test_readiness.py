@@ -1,0 +1,81 @@
+"""The pages of the readiness check, and of the words that wait for counsel."""
+
+import pytest
+from flask import Flask
+
+from portal import db
+from portal.core.errors import Conflict
+from portal.drafting import service as drafting
+from portal.drafting.antitrust import holds
+from tests.application.html_checks import ProofingClient, page, text_of
+from tests.application.small_app import client_of
+from tests.drafting.views.test_editor import fields
+from tests.signoffs.stage import Stage, set_the_stage
+
+
+@pytest.fixture
+def stage(app: Flask) -> Stage:
+    return set_the_stage(1)
+
+
+def change(stage: Stage, old: str, new: str) -> None:
+    copy = db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+    assert old in copy["en"].text
+    versions = {code: one.version for code, one in copy.items()}
+    texts = {"en": copy["en"].text.replace(old, new)}
+    db.run(drafting.save_texts, stage.staff, letter_id=stage.letter_id, texts=texts, versions=versions)
+
+
+def ask_counsel(client: ProofingClient, stage: Stage) -> str:
+    address = f"/drafts/{stage.letter_id}/readiness"
+    form = fields(client.get(address).text)
+    return client.post(f"{address}/counsel", data=form, follow_redirects=True).text
+
+
+def decide(client: ProofingClient, hold_id: str, **what: str) -> int:
+    """What the page answers to counsel's decision."""
+    address = f"/wording/{hold_id}"
+    return client.post(address, data={**fields(client.get(address).text), **what}).status_code
+
+
+def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: Stage) -> None:
+    staff = client_of(app, stage.staff)
+    address = f"/drafts/{stage.letter_id}/readiness"
+    assert "Nothing in the text stops a vote." in staff.get(address).text
+    change(stage, "2 October 2026", "3 October 2026")
+    html = staff.get(address).text
+    assert "What stops the vote" in html
+    assert "“3 October 2026” does not stand in the other language." in text_of(page(html))
+    assert f'href="/drafts/{stage.letter_id}/edit#text_en"' in html
+    change(stage, "Fable", "{Fable}")
+    assert "cannot be published yet" in staff.get(address).text
+
+
+def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: Stage) -> None:
+    change(stage, "The Members do not oppose", "None of the Members will license. The Members do not oppose")
+    with pytest.raises(Conflict, match="Counsel clears it"):
+        stage.publish()
+    staff = client_of(app, stage.staff)
+    html = ask_counsel(staff, stage)
+    assert "1 text waits for counsel." in html
+    assert "it waits for counsel" in html
+    assert "Ask counsel to read them" not in html, "it has been asked"
+    (hold,) = db.read(holds.waiting, stage.staff, campaign_id=stage.campaign_id)
+    listed = staff.get(f"/campaigns/{stage.campaign_id}/wording").text
+    assert "<mark>None of the Members will license</mark>" in listed
+    assert "text waits for counsel" in staff.get("/").text
+    assert decide(staff, hold.id, clear="1", reason="") == 422
+    assert decide(staff, hold.id, refuse="1", reason="A joint refusal.") == 303
+    assert "A joint refusal." in staff.get(f"/drafts/{stage.letter_id}/readiness").text
+    assert decide(staff, hold.id, clear="1", reason="Quoted from the press.") == 303
+    assert stage.publish().number == 2
+
+
+def test_only_counsel_decides(app: Flask, stage: Stage) -> None:
+    change(stage, "The Members do not oppose", "None of the Members will license. The Members do not oppose")
+    ask_counsel(client_of(app, stage.staff), stage)
+    (hold,) = db.read(holds.waiting, stage.staff, campaign_id=stage.campaign_id)
+    officer = client_of(app, stage.officers[0])
+    assert officer.get(f"/wording/{hold.id}").status_code == 403
+    member = client_of(app, stage.signatories[stage.member_ids[0]])
+    assert member.get(f"/campaigns/{stage.campaign_id}/wording").status_code in {403, 404}

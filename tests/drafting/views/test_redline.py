@@ -1,0 +1,93 @@
+"""What changed between two revisions, as a member reads it: on the page, on paper, and since it signed."""
+
+import re
+
+import pytest
+from flask import Flask
+
+from portal import db
+from portal.drafting import service as drafting
+from portal.signoffs import service as signoffs
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import client_of
+from tests.lib.pdf.poppler import pages_of
+from tests.signoffs.stage import DUE, LATER, Stage, set_the_stage
+
+SINCE = "What has changed since the revision your company signed"
+
+
+@pytest.fixture
+def stage(app: Flask) -> Stage:
+    return set_the_stage(2)
+
+
+def moved(code: str, text: str) -> str:
+    """The text with the first paragraph of the facts at the end of the law, and a later deadline."""
+    parts = text.strip().split("\n\n")
+    headings = [at for at, part in enumerate(parts) if part.startswith("## ")]
+    parts.insert(headings[4] - 1, parts.pop(headings[1] + 1))
+    return "\n\n".join(parts).replace(DUE, LATER)
+
+
+def revisions(stage: Stage) -> list[str]:
+    """Ids, the oldest first."""
+    view = db.read(drafting.letter, stage.staff, letter_id=stage.letter_id)
+    return [one.id for one in reversed(view.revisions)]
+
+
+def test_what_moved_is_said_in_words_and_the_rest_is_folded(app: Flask, stage: Stage) -> None:
+    stage.publish("One paragraph stands elsewhere.", moved)
+    first, second = revisions(stage)
+    member = client_of(app, stage.signatories[stage.member_ids[0]])
+    short = member.get(f"/revisions/{second}/changes/{first}").text
+    words = text_of(page(short))
+    assert len(re.findall(r"Moved here; it was paragraph 1 of “", words)) == 2, "once in each language"
+    assert len(re.findall(r"Moved away; it is now paragraph \d of “", words)) == 2
+    assert "passages are the same" in words
+    assert f"<del>{DUE}</del><ins>{LATER}</ins>" in short
+    whole = member.get(f"/revisions/{second}/changes/{first}?whole=yes").text
+    assert "passages are the same" not in whole
+
+
+def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, stage: Stage) -> None:
+    stage.submissions = {}
+    stage.open()
+    stage.sign(0)
+    db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Another text.")
+    stage.publish("Another deadline.", moved)
+    stage.publish("A word.", lambda _code, text: text.replace(LATER, LATER[:-2] + "28"))
+    first, _, third = revisions(stage)
+    address = f"/revisions/{third}/changes/{first}"
+    signed, other = (client_of(app, stage.signatories[one]) for one in stage.member_ids)
+    assert f'href="{address}">{SINCE}' in signed.get(f"/revisions/{third}").text
+    assert SINCE not in signed.get(f"/revisions/{first}").text
+    assert SINCE not in other.get(f"/revisions/{third}").text
+    assert (
+        f'href="{address}">Read what has changed since you signed'
+        in signed.get(f"/campaigns/{stage.campaign_id}/steps").text
+    )
+    stage.open()
+    assert (
+        f'href="{address}">Why, and the whole comparison' in signed.get(f"/rounds/{stage.round.id}/sign").text
+    )
+    notes = text_of(page(signed.get(address).text))
+    assert "Another deadline." in notes
+    assert "A word." in notes
+
+
+@pytest.mark.integration
+def test_the_redline_on_paper(app: Flask, stage: Stage) -> None:
+    stage.publish("One paragraph stands elsewhere.", moved)
+    first, second = revisions(stage)
+    member = client_of(app, stage.signatories[stage.member_ids[0]])
+    answer = member.get(f"/revisions/{second}/changes/{first}.pdf")
+    assert answer.mimetype == "application/pdf"
+    assert "changes-1-2.pdf" in answer.headers["Content-Disposition"]
+    pages = pages_of(answer.data)
+    assert "From revision 1 to revision 2" in pages[0]
+    assert "One paragraph stands elsewhere." in pages[0]
+    assert all(f"Page {number} of {len(pages)}" in text for number, text in enumerate(pages, 1))
+    whole = "".join(pages)
+    assert whole.count("Moved here; it was paragraph 1 of") == 2
+    assert DUE + LATER in re.sub(r"\s", "", whole)
+    assert member.get(f"/revisions/{second}/changes/{first}.pdf").data == answer.data

@@ -1,0 +1,209 @@
+"""The guided brief in the browser: saved step by step, nothing lost, nothing overwritten, composed."""
+
+import re
+from pathlib import Path
+
+import pytest
+from flask import Flask
+from flask.testing import FlaskClient
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Role
+from portal.drafting import service as drafting
+from portal.drafting.composition.brief import read_toml
+from portal.drafting.wizard import service as wizard
+from portal.drafting.wizard.steps import Step
+from portal.evidence import service as evidence
+from portal.lib.storage.backend import Folder
+from portal.lib.storage.store import FileStore
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import client_of
+from tests.signoffs.stage import AT, Stage, set_the_stage
+
+
+@pytest.fixture
+def stage(app: Flask, tmp_path: Path) -> Stage:
+    made = set_the_stage(2)
+    addressee = {
+        "names": {"en": "Example Motion Labs, Inc."},
+        "address": {"en": ["100 Invention Way", "Sample City"]},
+    }
+    db.run(
+        campaigns.edit, made.staff, campaign_id=made.campaign_id, title={"en": "Fable Video 2"},
+        addressee=addressee, summary={}, order_rule="gojuon",
+    )  # fmt: skip
+    for n in range(1, 5):
+        db.run(
+            evidence.add, made.staff, campaign_id=made.campaign_id, title={"en": f"Clip {n}"}, captured_at=AT,
+            data=b"clip %d" % n, file_name="clip.txt", files=FileStore(Folder(tmp_path / "files")),
+        )  # fmt: skip
+    return made
+
+
+def address(stage: Stage, step: str = "") -> str:
+    return f"/campaigns/{stage.campaign_id}/brief" + (f"/{step}" if step else "")
+
+
+def fields(html: str) -> dict[str, list[str]]:
+    """The form of the page as a browser would send it, without its buttons."""
+    found: dict[str, list[str]] = {}
+    for form in page(html).iter("form"):
+        names = {one.get("name") for one in form.iter()}
+        if form.get("method") != "post" or "version" not in names:
+            continue
+        for one in form.iter():
+            name, kind = one.get("name") or "", one.get("type")
+            if one.tag not in {"input", "textarea", "select"}:
+                continue
+            if one.tag == "textarea":
+                found.setdefault(name, []).append(
+                    "".join(one.itertext()).removeprefix("\n").removeprefix("\r\n")
+                )
+            elif one.tag == "select":
+                options = list(one.iter("option"))
+                chosen = [each for each in options if each.get("selected") is not None] or options[:1]
+                found.setdefault(name, []).extend(each.get("value") or "" for each in chosen)
+            elif kind not in {"checkbox", "radio"} or one.get("checked") is not None:
+                found.setdefault(name, []).append(one.get("value") or "")
+    return found
+
+
+def send(client: FlaskClient, where: str, status: int = 303, **changes: object) -> str:
+    """Fill in the page that is at *where* and press a button."""
+    answer = client.post(where, data={**fields(client.get(where).text), **changes})
+    assert answer.status_code == status, text_of(page(answer.text))[:2000]
+    return answer.location or answer.text
+
+
+def parts(stage: Stage) -> wizard.Guided:
+    return db.read(wizard.guided, stage.staff, campaign_id=stage.campaign_id)
+
+
+def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: Stage) -> None:
+    staff = client_of(app, stage.staff)
+    assert "Step 1 of 8" in staff.get(address(stage, "coalition")).text
+    onwards = send(staff, address(stage, "coalition"), add="coalition.flagships")
+    assert onwards.endswith("/coalition")
+    onwards = send(
+        staff, address(stage, "coalition"),
+        **{"coalition-flagships-1-member": "株式会社第0社", "coalition-flagships-1-works": "海\n山"},
+    )  # fmt: skip
+    assert onwards.endswith("/addressee")
+    onwards = send(staff, onwards, **{"delivery-en": "By courier", "delivery-ja": "国際宅配便により送付"})
+    onwards = send(
+        staff, onwards,
+        **{
+            "product-names-en": "Fable", "product-names-ja": "Fable", "product-kind-en": "a service",
+            "product-kind-ja": "サービス", "product-launched": "2026-09-30", "product-version": "2.0",
+        },
+    )  # fmt: skip
+    assert onwards.endswith("/facts")
+    onwards = send(
+        staff, onwards,
+        **{"facts-1-text-en": "It did it.", "facts-1-text-ja": "行われました。", "facts-1-exhibits": ["1", "3"]},
+    )  # fmt: skip
+    onwards = send(staff, onwards, jurisdictions="eu", others=["jp"], frames=["opt-out"])
+    onwards = send(staff, onwards, **{"demands-3-deadline": "2027-01-15"})
+    onwards = send(staff, onwards, publication="letter")
+    assert onwards.endswith("/brief")
+    assert parts(stage).lacks == {}
+    look = staff.get(address(stage, "look")).text
+    assert "The Members rely on the law of the European Union" in look
+    assert "Exhibits 1 and 3" in look
+    assert "make this letter public, without the names" in look
+    edit = staff.post(address(stage, "look"), data=fields(look)).location
+    letter = db.read(drafting.letter, stage.staff, letter_id=edit.split("/")[-2])
+    assert letter.brief["jurisdictions"] == ["eu", "jp"]
+    assert letter.brief["coalition"] == {
+        "categories": False, "flagships": [{"member": "株式会社第0社", "works": ["海", "山"]}]
+    }  # fmt: skip
+    assert letter.origins["law/p1"] == "eu-text-and-data-mining"
+    assert letter.origins["law-jp/p1"] == "jp-reproduction"
+    assert letter.origins["facts/p2"] == ""
+    assert parts(stage).parts == {}, "the next letter begins with empty pages"
+
+
+def test_a_page_is_kept_though_it_is_incomplete_and_the_list_says_what_lacks(
+    app: Flask, stage: Stage
+) -> None:
+    staff = client_of(app, stage.staff)
+    assert send(staff, address(stage, "product"), **{"product-names-en": "Fable"}).endswith("/facts")
+    shown = text_of(page(staff.get(address(stage)).text))
+    assert "To complete or correct: Name of the product (Japanese), What it is (English)" in shown
+    assert "Fable" in staff.get(address(stage, "product")).text
+
+
+def test_a_bad_entry_has_its_sentence_at_its_field_and_stays(app: Flask, stage: Stage) -> None:
+    staff = client_of(app, stage.staff)
+    shown = send(
+        staff, address(stage, "product"), 422, **{"product-names-en": "F\u202eable", "product-url": "x"}
+    )
+    assert re.search(r'id="product-names-en-error">[^<]*invisible', shown)
+    assert parts(stage).saved[Step.product].answers["product"]["url"] == "x"
+
+
+def test_a_stale_save_is_refused_and_shows_both(app: Flask, stage: Stage) -> None:
+    staff = client_of(app, stage.staff)
+    form = fields(staff.get(address(stage, "facts")).text)
+    staff.post(address(stage, "facts"), data={**form, "facts-1-text-en": "Theirs."})
+    answer = staff.post(address(stage, "facts"), data={**form, "facts-1-text-en": "Mine."})
+    assert answer.status_code == 409
+    assert "Theirs." in answer.text
+    assert "Mine." in fields(answer.text)["facts-1-text-en"]
+    assert parts(stage).saved[Step.facts].answers["facts"][0]["text"]["en"] == "Theirs."
+    staff.post(address(stage, "facts"), data=fields(answer.text))
+    assert parts(stage).saved[Step.facts].answers["facts"][0]["text"]["en"] == "Mine."
+    other = fields(staff.get(address(stage, "law")).text)
+    assert staff.post(address(stage, "law"), data=other).status_code == 303, "another page is another save"
+
+
+def test_entries_are_added_moved_and_taken_out_without_script(app: Flask, stage: Stage) -> None:
+    staff = client_of(app, stage.staff)
+    where = address(stage, "demands")
+    send(staff, where, add="demands")
+    send(staff, where, **{"demands-4-clause": "remove-outputs", "up": "demands[4]"})
+    send(staff, where, remove="demands[1]")
+    kept = parts(stage).saved[Step.demands].answers["demands"]
+    assert [one["clause"] for one in kept] == ["filter-outputs", "remove-outputs", "written-confirmation"]
+    send(staff, where, 303, remove="demands[99]", add="")
+    send(staff, where, 303, add="x[9999999]")
+    assert len(parts(stage).saved[Step.demands].answers["demands"]) == 3
+
+
+@pytest.mark.parametrize("source", ["jp", "eu", "uk", "us", "letter"])
+def test_it_begins_from_an_example_or_an_earlier_letter(app: Flask, stage: Stage, source: str) -> None:
+    staff = client_of(app, stage.staff)
+    begun = fields(staff.get(address(stage)).text)
+    sent = {**begun, "source": stage.letter_id if source == "letter" else source}
+    assert staff.post(address(stage, "begin"), data=sent).status_code == 303
+    assert parts(stage).lacks == {}
+    assert "rely on the law" in staff.get(address(stage, "look")).text
+    assert read_toml(staff.get(address(stage, "file")).data).demands
+    assert staff.post(address(stage, "begin"), data=sent).status_code == 409, "the pages are others by now"
+
+
+def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
+    app: Flask, stage: Stage
+) -> None:
+    staff = client_of(app, stage.staff)
+    begun = fields(staff.get(address(stage)).text)
+    staff.post(address(stage, "begin"), data={**begun, "source": "us"})
+    send(staff, address(stage, "law"), jurisdictions="jp")
+    look = staff.get(address(stage, "look")).text
+    assert "no answer to “Training is fair use”" in look
+    assert f'href="{address(stage, "law")}?lacks=yes"' in look
+    shown = staff.get(address(stage, "law")).text
+    assert "Training is fair use (United States)" in shown
+    send(staff, address(stage, "law"), frames=["opt-out"])
+    assert "The members rely on the law of Japan".lower() in staff.get(address(stage, "look")).text.lower()
+
+
+def test_members_and_strangers_see_none_of_it(app: Flask, stage: Stage) -> None:
+    member: Act = stage.signatories[stage.member_ids[0]]
+    assert member.roles == {Role.signatory}
+    client = client_of(app, member)
+    assert client.get(address(stage)).status_code == 403
+    staff = client_of(app, stage.staff)
+    assert staff.get(address(stage, "nothing")).status_code == 404
+    assert staff.get(f"/campaigns/{'0' * 32}/brief/law").status_code == 404

@@ -1,0 +1,73 @@
+"""The use cases of the guided brief on both databases: kept step by step, never over somebody else's answers."""
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.errors import Forbidden, Invalid, NotFound, Stale
+from portal.drafting.composition.brief import MAX_BYTES
+from portal.drafting.wizard import service as wizard
+from portal.drafting.wizard.service import StaleStep
+from portal.drafting.wizard.steps import Step
+from tests.signoffs.stage import set_the_stage
+
+
+@pytest.fixture
+def stage(database):
+    return set_the_stage(2)
+
+
+def guided(stage):
+    return db.read(wizard.guided, stage.staff, campaign_id=stage.campaign_id)
+
+
+def save(stage, step, answers, version):
+    given = {"campaign_id": stage.campaign_id, "step": step, "answers": answers, "version": version}
+    return db.run(wizard.save_step, stage.staff, **given)
+
+
+def test_steps_are_kept_one_by_one_and_never_over_other_answers(stage):
+    save(stage, Step.law, {"jurisdictions": ["jp"]}, 0)
+    save(stage, Step.product, {"product": {"names": {"en": "Fable", "ja": "寓話"}}}, 0)
+    with pytest.raises(StaleStep) as caught:
+        save(stage, Step.law, {"jurisdictions": ["eu"]}, 0)
+    assert caught.value.theirs.answers == {"jurisdictions": ["jp"]}
+    save(stage, Step.law, {"jurisdictions": ["jp"]}, 0)  # the same again is no clash
+    save(stage, Step.law, {"jurisdictions": ["eu"]}, 1)
+    view = guided(stage)
+    assert view.saved[Step.law].version == 2
+    assert view.parts[Step.law] == {"jurisdictions": ["eu"]}
+    assert not view.is_whole
+    assert {"product.launched", "product.kind"} <= {str(one.where) for one in view.lacks[Step.product]}
+
+
+def test_texts_in_a_language_that_is_not_asked_for_stay(stage):
+    save(stage, Step.product, {"product": {"names": {"en": "Fable", "ja": "寓話"}}}, 0)
+    save(stage, Step.tone, {"languages": ["en"], "prevails": "en"}, 0)
+    save(stage, Step.product, {"product": {"names": {"en": "Fable 2"}}}, 1)
+    assert guided(stage).parts[Step.product] == {"product": {"names": {"en": "Fable 2", "ja": "寓話"}}}
+    assert not any(".ja" in str(one.where) for one in guided(stage).lacks[Step.product])
+
+
+def test_a_letter_is_composed_of_what_was_on_the_screen(stage):
+    letter = {"brief": {}, "version": 0}
+    with pytest.raises(Invalid):
+        db.run(wizard.compose_letter, stage.staff, campaign_id=stage.campaign_id, version=0)
+    save(stage, Step.law, {"jurisdictions": ["jp"]}, 0)
+    with pytest.raises(Stale):
+        db.run(wizard.compose_letter, stage.staff, campaign_id=stage.campaign_id, version=0)
+    with pytest.raises(Stale):
+        db.run(wizard.start_again, stage.staff, campaign_id=stage.campaign_id, **letter)
+    db.run(wizard.start_again, stage.staff, campaign_id=stage.campaign_id, brief={}, version=1)
+    assert guided(stage).parts == {}
+
+
+def test_it_is_for_staff_and_for_a_campaign_that_there_is(stage):
+    member = stage.signatories[stage.member_ids[0]]
+    with pytest.raises(Forbidden):
+        db.read(wizard.guided, member, campaign_id=stage.campaign_id)
+    with pytest.raises(NotFound):
+        db.read(wizard.guided, stage.staff, campaign_id="0" * 32)
+    with pytest.raises(Invalid):
+        save(stage, Step.law, {"frames": ["x" * MAX_BYTES]}, 0)
+    assert db.read(campaigns.get, stage.staff, stage.campaign_id).title

@@ -1,0 +1,167 @@
+"""Several exhibits on one page: what the brief describes needs its files alone, and one bad row loses no other."""
+
+import io
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_act
+from portal.core.digest import digest_bytes
+from portal.core.errors import Invalid
+from portal.drafting import service as drafting
+from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.missing_exhibits import described
+from portal.drafting.wizard import examples
+from portal.evidence import service as evidence
+from portal.members import service as members
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import seated, submit
+from tests.evidence.test_service import add, files, stage
+from tests.works.sample_lists import set_stage
+
+__all__ = ["files", "stage"]
+
+
+def compose(stage, change=lambda brief: brief):
+    """A letter from the example's brief, which describes four exhibits."""
+
+    def write(session, act):
+        names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
+        members.set_association(
+            session, system_act(act.at), names=names, code="FCA", address={}, contact="a@alliance.example"
+        )
+        brief = change(read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode()))
+        return drafting.create_letter(session, act, campaign_id=stage.campaign_id, brief=brief)
+
+    return db.run(write, stage.staff)
+
+
+def kept(stage):
+    return db.read(lambda session, _act: evidence.exhibits(session, stage.campaign_id), stage.staff)
+
+
+def waiting(stage):
+    return [one.number for one in db.read(described, stage.staff, stage.campaign_id)]
+
+
+def a_file(text):
+    return io.BytesIO(text.encode()), f"{text}.mp4"
+
+
+def send(client, address, **changes):
+    """The page's form as a browser sends it, with these files and other words."""
+    sent = {}
+    for one in page(client.get(address).text).iter():
+        if (one.get("name") or "").startswith("exhibit") and one.get("type") != "file":
+            sent[one.get("name")] = one.get("value") or "".join(one.itertext()).strip()
+    return submit(client, address, **{**sent, **changes})
+
+
+# --- what the brief describes ---------------------------------------------------------------------
+
+
+def test_an_exhibit_gets_the_number_under_which_the_letter_names_it(stage, files):
+    compose(stage)
+    assert waiting(stage) == [1, 2, 3, 4]
+    made = add(stage, files, number=3)
+    assert made.number == 3
+    assert waiting(stage) == [1, 2, 4]
+    with pytest.raises(Invalid, match="needs correcting") as refused:
+        add(stage, files, number=3, data=b"another")
+    assert "entered exhibit 3 meanwhile" in refused.value.problems[0].sentence.render("en")
+    assert add(stage, files, number=3) == made  # the same once more: a form that was sent twice
+    assert add(stage, files, data=b"one more").number == 4
+
+
+def test_a_brief_that_knows_the_file_takes_no_other(stage, files):
+    with pytest.raises(Invalid) as refused:
+        add(stage, files, sha256=digest_bytes(b"the capture"))
+    assert [problem.where for problem in refused.value.problems] == ["file"]
+    assert add(stage, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1
+
+
+def test_a_letter_that_was_given_up_asks_for_nothing(stage):
+    letter = compose(stage)
+    db.run(drafting.abandon, stage.staff, letter_id=letter.id)
+    assert waiting(stage) == []
+
+
+# --- the page -------------------------------------------------------------------------------------
+
+
+def test_only_the_files_have_to_be_chosen_and_the_draft_follows(app):
+    stage = set_stage()
+    letter = compose(stage)
+    staff = seated(app, stage.staff)
+    address = f"/campaigns/{stage.campaign_id}/exhibits/several?letter={letter.id}"
+    given = {f"exhibit{n}-file": a_file(f"capture {n}") for n in (1, 2, 3, 4)}
+    answer = send(staff, address, **given)
+    assert (answer.status_code, answer.location) == (303, f"/drafts/{letter.id}/edit")
+    first, *_, last = kept(stage)
+    (known, *_, notice) = read_toml(
+        examples.example("brief.toml", datetime.now(UTC).date()).encode()
+    ).exhibits
+    assert first == replace(
+        first, number=1, title=dict(known.title), note=dict(known.note), captured_at=known.captured_at, url=known.url,
+        prompt=known.prompt, product=known.version, sha256=digest_bytes(b"capture 1"),
+    )  # fmt: skip
+    assert (last.number, last.title) == (4, dict(notice.title))
+
+
+def test_what_was_accepted_stays_and_what_is_missing_is_said(app):
+    stage = set_stage()
+    compose(stage)
+    staff = seated(app, stage.staff)
+    address = f"/campaigns/{stage.campaign_id}/exhibits/several"
+    none = send(staff, address)
+    assert none.status_code == 422
+    said = text_of(page(none.text))
+    assert "Files are still missing: Exhibit 1Exhibit 2Exhibit 3Exhibit 4" in said
+    some = send(
+        staff, address, **{
+            "exhibit1-file": a_file("one"), "exhibit4-file": a_file("four"), "exhibit2-prompt": "typed meanwhile",
+            "exhibit3-file": a_file("three"), "exhibit3-captured_at": f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT%H:%M:%S}",
+        },
+    )  # fmt: skip
+    assert some.status_code == 422
+    said = text_of(page(some.text))
+    assert "2 exhibits are added." in said
+    assert "Exhibit 3, Captured at: The capture cannot lie in the future." in said
+    assert "Exhibit 2: The file is still missing." in said
+    assert "typed meanwhile" in some.text
+    assert [one.number for one in kept(stage)] == [1, 4]
+    rest = send(staff, address, **{f"exhibit{n}-file": a_file(str(n)) for n in (2, 3)})
+    assert rest.status_code == 303
+    assert [one.number for one in kept(stage)] == [1, 2, 3, 4]
+
+
+def test_without_a_brief_there_are_empty_rows_and_those_left_empty_count_for_nothing(app):
+    stage = set_stage()
+    staff = seated(app, stage.staff)
+    address = f"/campaigns/{stage.campaign_id}/exhibits/several"
+    assert "Nothing was chosen yet." in submit(staff, address).text
+    row = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
+    first = {f"more1-{key}": value for key, value in row.items()}
+    third = {f"more3-{key}": value for key, value in row.items()}
+    half = submit(staff, address, **first, **third, **{"more1-file": a_file("one")})
+    assert half.status_code == 422  # the third has no file
+    assert "Choose the captured file." in half.text
+    assert submit(staff, address, **third, **{"more3-file": a_file("three")}).status_code == 303
+    assert [one.number for one in kept(stage)] == [1, 2]
+
+
+def test_it_is_the_staffs(app):
+    stage = set_stage()
+    assert seated(app, stage.one).get(f"/campaigns/{stage.campaign_id}/exhibits/several").status_code == 403
+
+
+def test_the_letter_numbers_its_exhibits_as_the_text_does():
+    from portal.letters.record import schema as records
+
+    given = records.Exhibit(
+        title={"en": "A clip"}, captured_at="2026-10-01T00:00:00Z", sha256="sha256:0", number=4
+    )
+    assert records._exhibit(1, given)["number"] == 4
+    assert records._exhibit(1, replace(given, number=None))["number"] == 1

@@ -1,0 +1,393 @@
+"""From a good request to an odd one. Pure: the same `Known` and `Random` give the same request.
+
+A request is kept as what goes over the line, so that it can be sent again, by this program or by any other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from json import dumps
+from random import Random
+from typing import Final
+from urllib.parse import quote_from_bytes
+
+from tests.fuzz import values
+
+
+@dataclass(frozen=True)
+class Upload:
+    """A file in a form."""
+
+    name: str
+    data: bytes
+    type: str = "application/octet-stream"
+
+
+Fields = list[tuple[str, "str | Upload"]]
+
+
+@dataclass(frozen=True)
+class Asked:
+    """A request as it is sent: *target* is path and query in ASCII, as in the first line of HTTP/1.1."""
+
+    method: str
+    target: str
+    headers: tuple[tuple[str, str], ...]
+    body: bytes
+
+
+@dataclass(frozen=True)
+class Known:
+    """What whoever writes odd requests knows of the portal.
+
+    *names* are those of fields and of parts of a query, *ids* is what there is, by the name of its kind and then
+    by whose it is; *cookie* is that of the person who asks, *others* those of everybody else.
+    """
+
+    names: Sequence[str]
+    queries: Sequence[str]
+    ids: Mapping[str, Sequence[str]]
+    cookie: str = ""
+    others: Sequence[str] = ()
+
+
+@dataclass
+class Draft:
+    """A request while it is written."""
+
+    method: str
+    path: str
+    fields: Fields
+    query: list[tuple[str, str]] = field(default_factory=list)
+    headers: dict[str, str] = field(default_factory=dict)
+    cookie: str = ""
+    body: str = "form"
+    said: list[str] = field(default_factory=list)
+    """What was changed, in words."""
+    keeps_who: bool = True
+    """Whether it is still asked by the same person, by the same method, for the same thing."""
+
+
+Change = Callable[[Draft, Known, Random], None]
+
+
+def octets(text: str) -> bytes:
+    """UTF-8, in which a lone surrogate becomes the three bytes that are forbidden there."""
+    return text.encode("utf-8", "surrogatepass")
+
+
+def quoted(text: str, safe: str = "") -> str:
+    """A part of an address, with every byte that has to be written as ``%XX``."""
+    return quote_from_bytes(octets(text), safe=safe)
+
+
+# --- fields of forms ------------------------------------------------------------------------------
+
+
+def _value(draft: Draft, known: Known, draw: Random, given: str = "") -> str:
+    kind = draw.random()
+    if kind < 0.15:
+        return draw.choice(known.ids[draw.choice(sorted(known.ids))])
+    if kind < 0.35 and given:
+        return values.changed(given, draw)
+    return values.text(draw)
+
+
+def _odd_value(draft: Draft, known: Known, draw: Random) -> None:
+    if not draft.fields:
+        return _more(draft, known, draw)
+    at = draw.randrange(len(draft.fields))
+    name, value = draft.fields[at]
+    if isinstance(value, Upload):
+        draft.fields[at] = (
+            name,
+            Upload(_file_name(draw, value.name), values.file(draw, value.data), value.type),
+        )
+    else:
+        draft.fields[at] = name, _value(draft, known, draw, value)
+    draft.said.append(f"odd {name}")
+    return None
+
+
+def _file_name(draw: Random, given: str) -> str:
+    return (
+        given
+        if draw.random() < 0.5
+        else draw.choice(
+            (values.text(draw)[:3_000], f"a\r\nb{given}", "a.xlsx", "a.docx", "a.pdf", "a.png", "a.csv")
+        )
+    )
+
+
+def _without(draft: Draft, _known: Known, draw: Random) -> None:
+    if draft.fields:
+        name, _ = draft.fields.pop(draw.randrange(len(draft.fields)))
+        draft.said.append(f"without {name}")
+
+
+def _doubled(draft: Draft, known: Known, draw: Random) -> None:
+    if draft.fields:
+        name, value = draw.choice(draft.fields)
+        again = _value(draft, known, draw, value) if isinstance(value, str) else value
+        draft.fields.insert(draw.randrange(len(draft.fields) + 1), (name, again))
+        draft.said.append(f"{name} twice")
+
+
+def _more(draft: Draft, known: Known, draw: Random) -> None:
+    """A field that the page has and the good request leaves out, or one of another page, or of none."""
+    name = draw.choice(known.names) if known.names and draw.random() < 0.9 else values.text(draw)[:2_000]
+    draft.fields.append((name, _value(draft, known, draw)))
+    draft.said.append(f"more {name[:40]!r}")
+
+
+def _many(draft: Draft, _known: Known, draw: Random) -> None:
+    """More fields than anybody counts, up to the limit of their number and over it."""
+    name = draw.choice(draft.fields)[0] if draft.fields and draw.random() < 0.5 else "a"
+    number = draw.choice((50, 990, 1_999, 2_001, 5_000))
+    numbered = draw.random() < 0.5
+    draft.fields += [(f"{name}-{n}" if numbered else name, str(n)) for n in range(number)]
+    draft.said.append(f"{name} {number} times")
+
+
+def _deep(draft: Draft, _known: Known, draw: Random) -> None:
+    """The name of a field that is a path (``rule.1.kind``) goes on and on, or to numbers beyond all."""
+    if not draft.fields:
+        return
+    at = draw.randrange(len(draft.fields))
+    name, value = draft.fields[at]
+    more = draw.choice(
+        (".1" * 400, ".99999999999999999999", ".-1", ".", "..", "[0]", "-0", "-99999999999999999999", "_xx")
+    )
+    draft.fields[at] = (name + more if draw.random() < 0.5 else name.replace(".1", more, 1)), value
+    draft.said.append(f"{name}{more[:20]}")
+
+
+def _text_for_file(draft: Draft, known: Known, draw: Random) -> None:
+    if draft.fields:
+        at = draw.randrange(len(draft.fields))
+        name, value = draft.fields[at]
+        other = Upload("a.csv", octets(value)) if isinstance(value, str) else _value(draft, known, draw)
+        draft.fields[at] = name, other
+        draft.said.append(f"{name} of another kind")
+
+
+# --- everything around them -----------------------------------------------------------------------
+
+
+def _query(draft: Draft, known: Known, draw: Random) -> None:
+    for _ in range(draw.choice((1, 1, 1, 2, 5, 500))):
+        name = draw.choice(known.queries) if draw.random() < 0.9 else values.text(draw)[:500]
+        draft.query.append((name, _value(draft, known, draw)[:6_000]))
+    draft.said.append(f"query {draft.query[-1][0][:30]!r}")
+
+
+def _path(draft: Draft, known: Known, draw: Random) -> None:
+    parts = draft.path.split("/")
+    at = draw.randrange(1, len(parts))
+    kind = draw.randrange(5)
+    if kind == 0:
+        parts[at] = values.text(draw)[:4_000]
+    elif kind == 1:
+        parts[at] = values.changed(parts[at], draw)[:4_000]
+    elif kind == 2:
+        parts[at] = draw.choice(known.ids[draw.choice(sorted(known.ids))])
+    elif kind == 3:
+        parts.insert(at, draw.choice(("", ".", "..", "%2e%2e", "a")))
+    else:
+        parts = [*parts, draw.choice(("", ".pdf", "edit", "..", ";a=b"))]
+    draft.path = "/".join(parts)
+    draft.keeps_who = False
+    draft.said.append(f"part {at} of the address")
+
+
+def _method(draft: Draft, _known: Known, draw: Random) -> None:
+    draft.method = draw.choice(
+        ("GET", "POST", "HEAD", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT", "get", "PROPFIND")
+    )
+    draft.keeps_who = False
+    draft.said.append(draft.method)
+
+
+HEADERS: Final[Mapping[str, Sequence[str]]] = {
+    "Host": ("evil.example", "localhost:99999", "[::1", "localhost.", "", "LOCALHOST", "localhost@evil.example", "a" * 3_000),
+    "X-Forwarded-For": ("127.0.0.1", "a, b", "::1, " * 500, "999.1.1.1"),
+    "X-Forwarded-Host": ("evil.example",),
+    "X-Forwarded-Proto": ("https", "javascript"),
+    "X-Forwarded-Prefix": ("/evil", "//evil.example"),
+    "X-HTTP-Method-Override": ("DELETE", "POST"),
+    "X-Original-URL": ("/members",),
+    "X-Request-Id": ("0" * 32, "a\tb"),
+    "Accept": ("application/json", "application/problem+json", "*/*;q=a", "text/html;q=-1", ",,,;;;===", "a/b;q=0." + "9" * 999),
+    "Accept-Language": ("ja", "xx-YY-zz", "*;q=0", "ja;q=1e999, en", "-", "en-" * 900, "../../etc", "ja;q=NaN", "zh-Hant-TW-u-ca-roc"),
+    "Accept-Encoding": ("gzip;q=0", "br, gzip", "identity;q=0, *;q=0", "gzip;q=x"),
+    "Range": ("bytes=0-0", "bytes=-1", "bytes=5-2", "bytes=0-99999999999999999999", "bytes=a-b", "bytes=" + "0-1," * 500, "lines=1-2", "bytes=-0"),
+    "If-None-Match": ("*", '"a', 'W/"a"', '"' + "a" * 5_000 + '"'),
+    "If-Match": ("*", '"a"'),
+    "If-Modified-Since": ("yesterday", "Thu, 01 Jan 1970 00:00:00 GMT", "Fri, 31 Dec 9999 23:59:59 GMT", "Mon, 99 Foo 99999 99:99:99 GMT"),
+    "If-Unmodified-Since": ("Thu, 01 Jan 1970 00:00:00 GMT", "0"),
+    "If-Range": ("a", "Fri, 31 Dec 9999 23:59:59 GMT"),
+    "Authorization": ("Bearer", "Bearer rensho_", "Bearer " + "a" * 5_000, "Basic AAAA", "Basic \xff", 'Digest username="a', "Bearer \xe3\x81\x82"),
+    "Content-Encoding": ("gzip", "deflate"),
+    "Transfer-Encoding": ("gzip",),
+    "Expect": ("100-continue",),
+    "Origin": ("https://evil.example", "null"),
+    "Referer": ("https://evil.example/", "not an address", "http://[::1", "/a"),
+    "HX-Request": ("true",), "HX-Target": ('a"b', "main"), "HX-Current-URL": ("http://[::1", "https://evil.example/a?b=c"),
+    "Rensho-Look": ("live", "x"),
+    "User-Agent": ("", "a" * 8_000, "\xff\xfe", "<script>"),
+    "Upgrade": ("websocket",),
+    "Sec-Fetch-Site": ("cross-site",),
+}  # fmt: skip
+"""Headers with values that servers let through, as Latin-1."""
+
+
+def _header(draft: Draft, _known: Known, draw: Random) -> None:
+    name = draw.choice(sorted(HEADERS))
+    draft.headers[name] = draw.choice(HEADERS[name])
+    draft.said.append(f"{name}: {draft.headers[name][:40]!r}")
+
+
+def _cookie(draft: Draft, known: Known, draw: Random) -> None:
+    """The cookie cut, with another's signature, made up, doubled, or with other cookies around it."""
+    mine, other = draft.cookie, draw.choice(known.others) if known.others else ""
+    signature = other.rpartition(".")[2]
+    made = (
+        mine[: int(draw.random() * len(mine))], f"{mine.rpartition('.')[0]}.{signature}", values.changed(mine, draw)[:4_000],
+        ".eJw.x.y", "", "a" * 4_000, "{}", '"' + mine + '"',
+    )  # fmt: skip
+    draft.cookie = draw.choice(made)
+    if draft.cookie == other:
+        draft.cookie = ""
+    draft.keeps_who = False
+    draft.said.append("another cookie")
+
+
+BODIES: Final = (
+    "multipart",
+    "json",
+    "text",
+    "cut",
+    "no boundary",
+    "other boundary",
+    "charset",
+    "json said",
+    "broken json",
+    "not closed",
+    "nested",
+)
+
+
+def _body(draft: Draft, _known: Known, draw: Random) -> None:
+    draft.body = draw.choice(BODIES)
+    draft.said.append(f"body {draft.body}")
+
+
+OF_FORMS: Final[Sequence[Change]] = (
+    _odd_value, _odd_value, _odd_value, _odd_value, _odd_value, _without, _doubled, _more, _more, _deep, _text_for_file,
+)  # fmt: skip
+OF_ANY: Final[Sequence[Change]] = (_query, _query, _header, _path, _cookie, _method)
+RARE: Final[Sequence[Change]] = (_many, _body)
+
+
+def change(draft: Draft, known: Known, draw: Random) -> None:
+    """One to four changes: of the form mostly where there is one, of what is around it else."""
+    for _ in range(draw.choice((1, 1, 1, 2, 2, 3, 4))):
+        kind = draw.random()
+        if draft.method == "POST" and kind < 0.75:
+            draw.choice(OF_FORMS)(draft, known, draw)
+        elif draft.method == "POST" and kind < 0.82:
+            draw.choice(RARE)(draft, known, draw)
+        else:
+            draw.choice(OF_ANY if draft.method == "POST" else (*OF_ANY, _query, _query))(draft, known, draw)
+
+
+# --- over the line --------------------------------------------------------------------------------
+
+
+LONGEST_TARGET: Final = 8_190
+"""The longest request line that gunicorn can be told to take; as it comes, it takes half as much."""
+
+
+def sent(draft: Draft, draw: Random) -> Asked:
+    """The draft as bytes."""
+    kind, body = _written(draft, draw)
+    query = "&".join(f"{quoted(name)}={quoted(value)}" for name, value in draft.query)
+    target = quoted(draft.path, safe="/:@!$&'()*+,;=~") + (f"?{query}" if query else "")
+    headers = {"Host": "localhost:8000", **draft.headers}
+    if kind:
+        headers["Content-Type"] = kind
+    if draft.cookie:
+        cookie = octets(draft.cookie).decode("latin-1")
+        headers["Cookie"] = "rensho=" + "".join(c for c in cookie if c >= " " and c != "\x7f")
+    return Asked(draft.method, target[:LONGEST_TARGET], tuple(headers.items()), body)
+
+
+def _written(draft: Draft, draw: Random) -> tuple[str, bytes]:
+    """The content type and the bytes of the body."""
+    if draft.method in {"GET", "HEAD", "OPTIONS"} and draft.body == "form":
+        return "", b""
+    has_files = any(isinstance(value, Upload) for _, value in draft.fields)
+    if draft.body == "form" and not has_files:
+        return "application/x-www-form-urlencoded", encoded(draft.fields)
+    if draft.body in {"json", "json said", "broken json", "nested"}:
+        return "application/json", _json(draft)
+    if draft.body == "text":
+        return draw.choice(("text/plain", "application/xml", "", "a", "multipart/mixed")), encoded(
+            draft.fields
+        )
+    if draft.body == "charset":
+        return "application/x-www-form-urlencoded; charset=utf-16", encoded(draft.fields)
+    data = multipart(draft.fields)
+    if draft.body == "cut":
+        return f"multipart/form-data; boundary={BOUNDARY}", data[: int(draw.random() * len(data))]
+    if draft.body == "not closed":
+        return f"multipart/form-data; boundary={BOUNDARY}", data[: -len(BOUNDARY) - 6]
+    if draft.body == "no boundary":
+        return "multipart/form-data", data
+    if draft.body == "other boundary":
+        return "multipart/form-data; boundary=" + draw.choice(("x", '"', "a" * 300, '"\xff"', "--")), data
+    return f"multipart/form-data; boundary={BOUNDARY}", data
+
+
+def _json(draft: Draft) -> bytes:
+    fields = {name: value if isinstance(value, str) else None for name, value in draft.fields}
+    if draft.body == "nested":
+        return b"[" * 100_000
+    if draft.body == "json said":
+        return encoded(draft.fields)
+    return dumps(fields).encode()[: -1 if draft.body == "broken json" else None]
+
+
+BOUNDARY: Final = "fuzz-7f1c"
+
+
+def encoded(fields: Fields) -> bytes:
+    """The fields as ``application/x-www-form-urlencoded`` (URL standard §5.2); of a file, its name."""
+    texts = ((name, value if isinstance(value, str) else value.name) for name, value in fields)
+    return "&".join(f"{quoted(name)}={quoted(value)}" for name, value in texts).encode()
+
+
+def multipart(fields: Fields) -> bytes:
+    """The fields as ``multipart/form-data`` (RFC 7578); names written as browsers do (HTML §4.10.21.8)."""
+    parts = []
+    for name, value in fields:
+        head = f'Content-Disposition: form-data; name="{_in_quotes(name)}"'
+        data = octets(value) if isinstance(value, str) else value.data
+        if isinstance(value, Upload):
+            head += f"; {_file_name_sent(value.name)}\r\nContent-Type: {value.type}"
+        parts.append(b"--" + BOUNDARY.encode() + b"\r\n" + octets(head) + b"\r\n\r\n" + data + b"\r\n")
+    return b"".join(parts) + b"--" + BOUNDARY.encode() + b"--\r\n"
+
+
+def _file_name_sent(name: str) -> str:
+    """As browsers do; a name with control characters by RFC 8187, which lets them through."""
+    return (
+        f"filename*=UTF-8''{quoted(name)}"
+        if min(name, default="a") < " "
+        else f'filename="{_in_quotes(name)}"'
+    )
+
+
+def _in_quotes(text: str) -> str:
+    return text.replace('"', "%22").replace("\r", "%0D").replace("\n", "%0A")

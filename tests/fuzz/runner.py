@@ -1,0 +1,378 @@
+"""Asking: one odd request after the other, each from its seed and number alone, and what is wrong with the answers."""
+
+from __future__ import annotations
+
+import gzip
+import io
+import logging
+import time
+import traceback
+import warnings
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from itertools import filterfalse
+from random import Random
+from typing import Any, Final
+from urllib.parse import unquote_to_bytes, urlsplit
+
+from werkzeug.test import run_wsgi_app
+
+from tests.application.access import walk
+from tests.application.access.world import MEMBERS_ALONE, PERSONAS, STAFF_ALONE, World
+from tests.fuzz import values
+from tests.fuzz.fixtures import AWAY, REFUSED, Ground
+from tests.fuzz.generator import Asked, Draft, change, sent
+
+SLOW: Final = 2.0
+"""Seconds that no request may take, by the clock: it may wait for a lock, or for a process of its own."""
+
+
+@dataclass(frozen=True)
+class Answer:
+    """What came back: status, headers, body, and the seconds that it took."""
+
+    status: int
+    headers: tuple[tuple[str, str], ...]
+    body: bytes
+    seconds: float
+    error: str = ""
+    """The traceback of an error that nobody expected."""
+
+    def header(self, name: str) -> str:
+        """A header of it, or nothing."""
+        return next((value for key, value in self.headers if key.lower() == name), "")
+
+
+@dataclass(frozen=True)
+class Finding:
+    """Something wrong: *kind* and *where* are the same for findings that are alike."""
+
+    kind: str
+    where: str
+    about: str
+    number: str
+    said: str
+
+
+@dataclass
+class Seen:
+    """What a run has met."""
+
+    requests: int = 0
+    statuses: Counter[int] = field(default_factory=Counter)
+    endpoints: Counter[str] = field(default_factory=Counter)
+    findings: list[Finding] = field(default_factory=list)
+    slowest: list[tuple[float, str]] = field(default_factory=list)
+    seconds: float = 0.0
+    asked_again: list[str] = field(default_factory=list)
+    """Requests that were slow at first, with the seconds of both attempts."""
+
+    def note(self, answer: Answer, said: str) -> None:
+        """Count an answer."""
+        self.requests += 1
+        self.statuses[answer.status] += 1
+        self.seconds += answer.seconds
+        self.slowest = sorted([*self.slowest, (answer.seconds, said)], reverse=True)[:12]
+
+    def kinds(self) -> Mapping[tuple[str, str], Sequence[Finding]]:
+        """The findings, those that are alike together."""
+        alike: defaultdict[tuple[str, str], list[Finding]] = defaultdict(list)
+        for one in self.findings:
+            alike[one.kind, one.where].append(one)
+        return alike
+
+
+class Errors(logging.Handler):
+    """Keeps the tracebacks of errors that nobody expected, which the portal tells its log only."""
+
+    def __init__(self) -> None:
+        super().__init__(logging.ERROR)
+        self.texts: list[str] = []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        """Keep one."""
+        if record.exc_info and record.exc_info[1] is not None:
+            self.texts.append("".join(traceback.format_exception(record.exc_info[1])))
+
+
+@contextmanager
+def listening() -> Iterator[Errors]:
+    """Errors are kept, and nothing of the log is written meanwhile."""
+    errors, root = Errors(), logging.getLogger()
+    quiet = [logging.getLogger(), logging.getLogger("portal"), logging.getLogger("portal.web.responses")]
+    before = [(one, list(one.handlers), one.propagate) for one in quiet]
+    for one in quiet:
+        one.handlers, one.propagate = [], True
+    root.addHandler(errors)
+    try:
+        yield errors
+    finally:
+        for one, handlers, propagate in before:
+            one.handlers, one.propagate = handlers, propagate
+
+
+def send(ground: Ground, asked: Asked, number: int, errors: Errors) -> Answer:
+    """Send it as a server would hand it to the portal (PEP 3333), each from another network of this machine."""
+    path, _, query = asked.target.partition("?")
+    environ: dict[str, Any] = {
+        "REQUEST_METHOD": asked.method, "SCRIPT_NAME": "", "PATH_INFO": unquote_to_bytes(path).decode("latin-1"),
+        "QUERY_STRING": query, "SERVER_NAME": "localhost", "SERVER_PORT": "8000", "SERVER_PROTOCOL": "HTTP/1.1",
+        "REMOTE_ADDR": f"127.{1 + number // 250 % 250}.{1 + number % 250}.{1 + number // 62_500 % 250}",
+        "CONTENT_LENGTH": str(len(asked.body)), "RAW_URI": asked.target, "REQUEST_URI": asked.target,
+        "wsgi.version": (1, 0), "wsgi.url_scheme": "http", "wsgi.input": io.BytesIO(asked.body), "wsgi.errors": io.StringIO(),
+        "wsgi.multithread": True, "wsgi.multiprocess": True, "wsgi.run_once": False,
+    }  # fmt: skip
+    for name, value in asked.headers:
+        key = name.upper().replace("-", "_")
+        environ[key if key == "CONTENT_TYPE" else f"HTTP_{key}"] = value
+    errors.texts.clear()
+    begun = time.monotonic()
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")  # pytest makes errors of them; a server does not
+            chunks, status, headers = run_wsgi_app(ground.made.app, environ, buffered=True)
+            body = b"".join(chunks)
+    except Exception:
+        seconds = time.monotonic() - begun
+        return Answer(599, (), b"", seconds, traceback.format_exc())
+    seconds = time.monotonic() - begun
+    if headers.get("Content-Encoding") == "gzip":
+        body = gzip.decompress(body) if body else b""
+    return Answer(int(status[:3]), tuple(headers), body, seconds, errors.texts[0] if errors.texts else "")
+
+
+# --- one request ----------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Question:
+    """An odd request with what the table says of it."""
+
+    number: str
+    persona: str
+    endpoint: str
+    whose: str
+    draft: Draft
+    asked: Asked
+    before: Question | None = None
+    """The form whose effect this request looks at."""
+
+    def names(self, word: str) -> bool:
+        """Whether the request holds it, or the form before did: an answer may repeat that."""
+        parts = (self.asked.target.encode(), self.asked.body)
+        is_here = any(word.encode() in unquote_to_bytes(part) for part in parts)
+        return is_here or (self.before is not None and self.before.names(word))
+
+    def __str__(self) -> str:
+        return f"{self.number} {self.draft.method} {self.endpoint} as {self.persona} ({self.whose}): {'; '.join(self.draft.said)}"
+
+
+def question(ground: Ground, seed: int, number: int) -> Question:
+    """The request of this *number*: who asks for what, and what is odd about it."""
+    draw = Random(f"{seed}:{number}")
+    rule, method = draw.choice(_heavier(ground))
+    line = ground.table[rule.endpoint, method]
+    may = [persona for persona in PERSONAS if line.cells[persona].get("own") not in {*REFUSED, "409"}]
+    persona = draw.choice(may if may and draw.random() < 0.75 else PERSONAS)
+    whose = "own" if draw.random() < 0.7 else draw.choice(walk.ownerships(rule))
+    address = draw.choice(walk.addresses(ground.made, rule, persona, whose))
+    fields = ground.body(rule.endpoint) if method == "POST" else []
+    known = ground.known(rule.endpoint, persona)
+    draft = Draft(method, urlsplit(address).path, fields, cookie=known.cookie)
+    if rule.rule.startswith("/api/v1/"):
+        _as_a_program(ground, draft, draw)
+    change(draft, known, draw)
+    return Question(f"{seed}:{number}", persona, rule.endpoint, whose, draft, sent(draft, draw))
+
+
+def _heavier(ground: Ground) -> list[tuple[walk.Rule, str]]:
+    """The routes, those of forms several times."""
+    return [one for one in ground.asked for _ in range(3 if one[1] == "POST" else 1)]
+
+
+def _as_a_program(ground: Ground, draft: Draft, draw: Random) -> None:
+    """With a token, or with one that was; and to `verify` a digest."""
+    draft.cookie = ""
+    if draw.random() < 0.7:
+        draft.headers["Authorization"] = f"Bearer {draw.choice(ground.tokens)}"
+    if draft.method == "POST":
+        draft.body = "json"
+        draft.fields = [("sha256", draw.choice((values.text(draw), "0" * 64, *ground.files)))]
+
+
+def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, str, str]]:
+    """What is wrong with an answer: kind, where, more."""
+    if answer.error:
+        yield "server error", _place(answer.error), answer.error
+    elif answer.status >= 500:
+        yield f"status {answer.status}", one.endpoint, answer.body[:300].decode("utf-8", "replace")
+    if b"Traceback (most recent call last)" in answer.body:
+        yield "traceback shown", one.endpoint, ""
+    if answer.seconds > SLOW:
+        yield "slow", one.endpoint, f"{answer.seconds:.2f} s"
+    for name, value in answer.headers:
+        if not value.isprintable() or any(ord(c) > 255 for c in value):
+            yield "header that cannot be sent", one.endpoint, f"{name}: {value!r}"
+    if one.draft.headers.get("Authorization") == f"Bearer {ground.tokens[0]}":
+        return  # a program that may read what the association's auditor may
+    if _succeeds(one.draft.method, answer) and _is_refused(ground, one) and not _is_idle(ground, one, answer):
+        yield "bypass", one.endpoint, f"{answer.status}, where the table refuses"
+    if one.persona not in STAFF_ALONE:
+        for secret in filterfalse(one.names, ground.seen_of_others(answer.body)):
+            yield (
+                "another company's",
+                f"{one.endpoint} {secret if secret.startswith('hush') else 'id'}",
+                secret,
+            )
+
+
+def _place(error: str) -> str:
+    """The last line of the portal in a traceback, and the kind of error."""
+    lines = error.splitlines()
+    ours = [
+        line.strip() for line in lines if 'File "' in line and "/portal/" in line and "/.venv/" not in line
+    ]
+    name = lines[-1].partition(":")[0] if lines else ""
+    return f"{name} at {ours[-1].partition('/portal/')[2]}" if ours else lines[-1][:200]
+
+
+def _succeeds(method: str, answer: Answer) -> bool:
+    """Whether something was shown or done."""
+    if method == "OPTIONS" or answer.status >= 400 or answer.status == 304:
+        return False
+    if 300 <= answer.status < 400:
+        where = urlsplit(answer.header("location")).path
+        return method == "POST" and not where.startswith(AWAY)
+    return True
+
+
+def _is_idle(ground: Ground, one: Question, answer: Answer) -> bool:
+    """Whether a form that is not valid wrote nothing, and led on or showed a page that is theirs to see."""
+    if one.draft.method != "POST" or ground.database.was_changed():
+        return False
+    has_page = ground.match(one.asked.target, "GET") is not None
+    as_page = replace(one, draft=replace(one.draft, method="GET"))
+    return answer.status == 303 or (has_page and not _is_refused(ground, as_page))
+
+
+def _is_refused(ground: Ground, one: Question) -> bool:
+    """Whether the table says that there is nothing to be had, for whoever asks, by this address and method."""
+    method = "GET" if one.draft.method == "HEAD" else one.draft.method
+    found = ground.match(one.asked.target, method)
+    line = ground.table.get((found[0], method)) if found else None
+    if line is None:
+        return False
+    if method == "GET" and set(line.cells["anonymous"].values()) == {"200"}:
+        return False  # for everybody, and so for who has just signed out
+    cells = line.cells[one.persona]
+    if one.draft.keeps_who:
+        return _refuses(cells[one.whose], method, one.persona)
+    who = {one.persona, "anonymous"}
+    return all(_refuses(cell, method, persona) for persona in who for cell in line.cells[persona].values())
+
+
+def _refuses(cell: str, method: str, persona: str) -> bool:
+    strangers = persona not in {*MEMBERS_ALONE, *STAFF_ALONE}
+    led_away = {"303"} if method == "GET" and strangers else set()
+    return set(cell.split("+")) <= REFUSED | led_away | ({"409"} if strangers else set())
+
+
+# --- many -----------------------------------------------------------------------------------------
+
+
+def ask(ground: Ground, seed: int, number: int, errors: Errors, seen: Seen) -> tuple[Question, Answer]:
+    """One request, what it is answered, what it changed, and how the pages are that show the change."""
+    one = question(ground, seed, number)
+    answer = send(ground, one.asked, number, errors)
+    if answer.seconds > SLOW:  # something else may have been at it: the garbage, a first time
+        if ground.database.was_changed():  # or the second would be refused at once
+            ground.database.put_back()
+        second = send(ground, one.asked, number, errors)
+        seen.asked_again.append(f"{answer.seconds:.2f} s, then {second.seconds:.2f} s {one}")
+        answer = replace(answer, seconds=min(answer.seconds, second.seconds))
+    seen.note(answer, str(one))
+    seen.endpoints[one.endpoint] += 1
+    _tell(ground, seen, one, answer)
+    if ground.database.was_changed():
+        if one.persona in MEMBERS_ALONE:
+            for table in ground.changed_of_others():
+                seen.findings.append(
+                    Finding("changed of others", f"{one.endpoint} {table}", "", one.number, str(one))
+                )
+        if one.draft.method == "POST" and answer.status in {200, 204, 303}:
+            _look_after(ground, one, answer, errors, seen)
+        ground.database.put_back()
+    return one, answer
+
+
+def _tell(ground: Ground, seen: Seen, one: Question, answer: Answer) -> None:
+    for kind, where, about in wrong(ground, one, answer):
+        seen.findings.append(Finding(kind, where, about, one.number, str(one)))
+
+
+def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, seen: Seen) -> None:
+    """Pages that show what was kept: an odd text may fail only there."""
+    draw = Random(f"{one.number} after")
+    parts = {part for part in one.draft.path.split("/") if len(part) == 32}
+    near = [each for each in ground.addresses if parts & set(each[1].split("/"))] or list(ground.addresses)
+    pages = draw.sample(near, min(2, len(near)))
+    if answer.status == 303:
+        pages.append((one.persona, answer.header("location")))
+    for persona, address in pages:
+        cookie = ground.made.cookies.get(persona, "")
+        draft = Draft("GET", address, [], cookie=cookie, said=[*one.draft.said, f"then {address}"])
+        headers = (("Host", "localhost:8000"), ("Cookie", f"rensho={cookie}"))
+        found = ground.match(address, "GET")
+        looked = Question(
+            one.number,
+            persona,
+            found[0] if found else "none",
+            "own",
+            draft,
+            Asked("GET", address, headers, b""),
+            one,
+        )
+        shown = send(ground, looked.asked, int(one.number.partition(":")[2]), errors)
+        seen.note(shown, str(looked))
+        _tell(ground, seen, looked, shown)
+
+
+def run(
+    made: World, seed: int, numbers: Iterable[int], *, seconds: float = 1e9, only: str = ""
+) -> Iterator[Seen]:
+    """Ask the requests of *numbers*, as many as *seconds* allow; what was met, after each. The world stays as it is."""
+    seen, begun, ground = Seen(), time.monotonic(), Ground(made, only)
+    testing, made.app.testing = made.app.testing, False  # errors are answered as they are to people
+    try:
+        with listening() as errors:
+            for number in numbers:
+                ask(ground, seed, number, errors, seen)
+                yield seen
+                if time.monotonic() - begun > seconds:
+                    break
+    finally:
+        made.app.testing = testing
+        ground.database.leave()
+
+
+def told(seen: Seen) -> None:
+    """Print what was met: findings that are alike together, then figures."""
+    alike = seen.kinds()
+    for (kind, where), some in sorted(alike.items(), key=lambda item: -len(item[1])):
+        print(
+            f"{len(some)} × {kind}: {where}\n    {some[0].said[:600]}\n    {some[0].about[-1_500:]}".rstrip()
+        )
+    print(
+        f"\n{seen.requests:,} requests to {len(seen.endpoints)} endpoints; {len(seen.findings)} findings, {len(alike)} kinds"
+    )
+    print(" ".join(f"{status}: {count:,}" for status, count in sorted(seen.statuses.items())))
+    print(
+        f"{seen.seconds:.0f} s in requests, {seen.requests / max(seen.seconds, 1e-9):.0f} a second; the slowest:"
+    )
+    for seconds, said in seen.slowest:
+        print(f"  {seconds:.2f} s {said[:300]}")
+    print(f"{len(seen.asked_again)} took more than {SLOW:g} s at first, and were asked once more")
+    for said in seen.asked_again:
+        print(f"  {said[:300]}")

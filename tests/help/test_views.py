@@ -1,0 +1,210 @@
+"""Help: the words agree with docs/words.md and with the pages, the texts with each other, the table with POLICY."""
+
+import re
+
+import pytest
+from babel.messages.pofile import read_po
+
+from portal.config import ROOT
+from portal.core.actor import POLICY, Permission, Role
+from portal.help import glossary, markdown, permission_labels
+from portal.members.dto import ROLE_WORDS
+from tests.application.html_checks import page, text_of
+
+TEXTS = ("help", "guide-member", "guide-staff")
+
+
+def documented() -> dict[str, str]:
+    """The terms of docs/words.md as ids, each with the cell that holds its Japanese."""
+    found = {}
+    for line in (ROOT / "docs" / "words.md").read_text("utf-8").splitlines():
+        cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
+        if (
+            line.startswith("|")
+            and len(cells) == 3
+            and cells[0] not in {"word", "role"}
+            and "---" not in line
+        ):
+            for term in cells[0].split(", "):
+                found[term.replace(" ", "-")] = cells[1]
+    return found
+
+
+# --- the words --------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_the_glossary_explains_the_words_of_the_project_and_no_others(language):
+    assert {one.id for one in glossary.words(language)} == set(documented())
+
+
+def test_the_japanese_word_is_the_one_of_the_documentation():
+    strange = {}
+    for one in glossary.words("ja"):
+        cell = documented()[one.id]
+        plain = cell.replace("（", "").replace("）", "")
+        if cell != "–" and one.word.split("（")[0] not in plain:
+            strange[one.word] = cell
+    assert strange == {}
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_roles_are_called_as_on_the_pages(language):
+    for role, (name, _what) in ROLE_WORDS.items():
+        word = glossary.word(role.value.replace("_", "-"), language).word
+        assert word.casefold() == name.render(language).casefold()
+
+
+def test_japanese_words_stand_in_the_order_of_their_readings():
+    readings = [one.reading for one in glossary.words("ja")]
+    assert all(re.fullmatch("[ぁ-んー]+", reading) for reading in readings), readings
+    # 団体 before 段階 would be wrong: だんかい, だんたい
+    places = {one.id: number for number, one in enumerate(glossary.words("ja"))}
+    assert places["stage"] < places["association"] < places["seal"] or places["seal"] < places["stage"]
+    assert [group for group, _ in glossary.grouped(glossary.words("ja"))] == [
+        "ア行", "カ行", "サ行", "タ行", "ハ行", "マ行", "ヤ行", "ラ行",
+    ]  # fmt: skip
+
+
+def test_english_words_stand_in_alphabetical_order():
+    shown = [one.word.casefold() for one in glossary.words("en")]
+    assert shown == sorted(shown)
+    assert [group for group, _ in glossary.grouped(glossary.words("en"))] == sorted(
+        {word[0].upper() for word in shown}
+    )
+
+
+def test_a_language_without_a_file_gets_english():
+    assert glossary.words("fr") == glossary.words("en")
+    assert markdown.load("help", "fr") == markdown.load("help", "en")
+
+
+def test_a_word_that_is_not_there_is_a_mistake_of_the_template():
+    with pytest.raises(KeyError):
+        glossary.word("nonsense", "en")
+
+
+def test_templates_name_words_that_are_there():
+    named = set()
+    for path in (ROOT / "templates").rglob("*.html"):
+        source = path.read_text("utf-8")
+        named |= set(re.findall(r'ui\.word\("([^"]+)"', source))
+        for group in re.findall(r"ui\.explained\(\[([^\]]*)\]", source):
+            named |= set(re.findall(r'"([^"]+)"', group))
+    assert {"mandate", "reservation", "countersignature", "digest", "submission", "seal", "log"} <= named
+    assert named <= {one.id for one in glossary.words("en")}
+
+
+# --- the texts --------------------------------------------------------------------------------------
+
+
+def shape(blocks):
+    """What a translation must have in common with the original: kinds, ids, numbers of items, where links lead."""
+    return [
+        (
+            block.kind, block.level, block.id, len(block.items), block.ordered, len(block.head), len(block.rows), block.name.split("#")[0],
+            [span.href for span in block.words if span.href], shape(block.blocks),
+        )
+        for block in blocks
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize("name", TEXTS)
+def test_both_languages_say_the_same_things_in_the_same_places(name):
+    english, japanese = markdown.load(name, "en"), markdown.load(name, "ja")
+    assert [one.id for one in english.sections] == [one.id for one in japanese.sections]
+    assert shape(english.lead) == shape(japanese.lead)
+    for one, other in zip(english.sections, japanese.sections, strict=True):
+        assert shape(one.blocks) == shape(other.blocks), one.id
+
+
+NOT_ON_PAGES = {
+    # words that somebody says or writes, not the portal
+    *("Director", "Power of attorney of 1 April", "you can opt out", "取締役", "4月1日付委任状"),
+    *("後から除外を申し出ればよい", "予行 / REHEARSAL", "担当"),
+    # put together from parts
+    *("2 more approvals, one of them from music", "あと2件の承認、うち1件は音楽から"),
+}
+
+
+@pytest.mark.parametrize("name", TEXTS)
+@pytest.mark.parametrize(("language", "quoted"), [("en", "“([^”]+)”"), ("ja", "「([^」]+)」")])
+def test_what_is_quoted_from_the_pages_stands_there(name, language, quoted):
+    """A button that is called otherwise since makes the guide wrong."""
+    with (ROOT / "portal/translations/ja/LC_MESSAGES/messages.po").open("rb") as file:
+        catalogue = read_po(file)
+    on_pages = set()
+    for message in catalogue:
+        shown = message.id if language == "en" else message.string
+        on_pages |= set(shown if isinstance(shown, tuple) else (shown,))
+    source = (markdown.TEXTS / f"{name}.{language}.md").read_text("utf-8")
+    found = {one.rstrip(".,") for one in re.findall(quoted, source)}
+    assert found - on_pages - NOT_ON_PAGES == set()
+
+
+def test_a_line_end_is_a_space_in_english_and_nothing_in_japanese():
+    text = markdown.read("# T\n\none\ntwo [three\nfour](/x) five\n\n日本\n語\n")
+    assert [block.text for block in text.lead] == ["one two three four five", "日本語"]
+    assert text.lead[0].words[1] == markdown.Span("three four", "/x")
+
+
+@pytest.mark.parametrize(
+    "source", ["no title\n", "# T\n\n```\ncode\n```\n", "# T\n\n<b>x</b> *y*\n", "# T\n\n- a\n\n  b\n"]
+)
+def test_what_cannot_be_shown_is_refused(source):
+    with pytest.raises(markdown.BadText):
+        markdown.read(source)
+
+
+# --- who may do what --------------------------------------------------------------------------------
+
+
+def test_every_permission_is_said_in_words():
+    assert set(permission_labels.POWERS) == set(Permission)
+    assert {permission.split(":")[0] for permission in Permission} <= set(permission_labels.ROOMS)
+
+
+def test_the_table_is_the_policy():
+    shown = {}
+    for _heading, lines in permission_labels.powers(permission_labels.STAFF):
+        shown |= {line.sentence.msgid: line for line in lines}
+    for permission, sentence in permission_labels.POWERS.items():
+        of_staff = POLICY[permission].roles & set(permission_labels.STAFF)
+        assert (sentence.msgid in shown) is bool(of_staff)
+        if of_staff:
+            assert shown[sentence.msgid].roles == POLICY[permission].roles
+            assert shown[sentence.msgid].proof is (POLICY[permission].proof is not None)
+    assert set(permission_labels.MEMBERS) | set(permission_labels.STAFF) | {Role.system} == set(Role)
+
+
+def test_the_page_of_roles_says_who_decides(app):
+    root = page(app.test_client().get("/help/roles", headers={"Accept-Language": "en"}).text)
+    (row,) = [one for one in root.iter("tr") if text_of(one).strip().startswith("decide for the company")]
+    assert [bool(text_of(cell).strip()) for cell in row.iter("td")] == [False, False, True, False]
+
+
+# --- the pages --------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_help_is_there_for_everybody(app, language):
+    client = app.test_client()
+    headers = {"Accept-Language": language}
+    answer = client.get("/help", headers=headers)
+    root = page(answer.text)
+    assert answer.status_code == 200
+    ids = {one.get("id") for one in root.iter()}
+    assert {section.id for section in markdown.load("help", language).sections} <= ids
+    assert "shortcuts" in ids
+    assert f"guides/member.{language}.pdf" in answer.text
+    words = page(client.get("/help/words", headers=headers).text)
+    assert {one.id for one in glossary.words(language)} <= {one.get("id") for one in words.iter()}
+
+
+def test_the_guides_are_served(app):
+    for guide in ("member", "staff"):
+        for language in ("en", "ja"):
+            answer = app.test_client().get(f"/static/guides/{guide}.{language}.pdf")
+            assert answer.status_code == 200
+            assert answer.mimetype == "application/pdf"
+            assert answer.data.startswith(b"%PDF-1.7")

@@ -1,0 +1,139 @@
+"""A portal with a few people, on either database, for tests of sessions, lost passwords and timing."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.core.actor import Act, Permission, Proof, Role, new_id, system_act
+from portal.identity import service as identity
+from portal.identity.models import Person
+from portal.jobs.worker import Worker
+from portal.members import service as members
+from portal.members.models import Seat
+from portal.notifications import mailer
+from portal.notifications.models import Message
+from tests.conftest import make_act
+from tests.identity.pages import Browser, small_app
+from tests.support.sessions import two_factors
+
+PASSWORD = "four ginkgo leaves on my desk"
+NEW = "seven crows above the harbour"
+
+
+def now() -> Act:
+    return system_act(datetime.now(UTC))
+
+
+def person(email: str = "aya@mizuki.example", name: str = "水城 彩", password: str | None = PASSWORD) -> Any:
+    return db.run(identity.create_person, now(), email=email, name=name, language="en", password=password)
+
+
+def staff(email: str, *roles: Role) -> tuple[Any, Any]:
+    """A person of the association with these roles, and the seat."""
+    who = person(email, email.partition("@")[0])
+    return who, db.run(members.add_seat, now(), person_id=who.id, member_id=None, roles=roles)
+
+
+def proven(who: Any, *roles: Role, at: datetime | None = None) -> Act:
+    """An act of *who*, with a proof of everything."""
+    act = make_act(*roles, person_id=who.id, at=at)
+    return Act(**{**act.__dict__, "proof": Proof(None, "", act.at, two_factors(act.at)[:1])})
+
+
+def work(app: Flask) -> None:
+    """Let the worker do what is due: jobs first, then mail."""
+    worker: Worker = app.extensions["rensho-worker"]()
+    worker.drain()
+
+
+@dataclass(frozen=True)
+class Mail:
+    """A message as it would be read."""
+
+    to: str
+    template: str
+    subject: str
+    text: str
+    link: str
+
+
+def mails(template: str | None = None) -> list[Mail]:
+    """What was queued or sent so far, oldest first; a link as long as it has not been wiped."""
+
+    def find(session, _act):
+        rows = session.scalars(sa.select(Message).order_by(Message.id)).all()
+        return [(row.recipient, row.template, row.language, row.context, row.secret) for row in rows]
+
+    found = []
+    for to, name, language, context, secret in db.read(find, now()):
+        if not name.startswith("identity/") or template not in {None, name.removeprefix("identity/")}:
+            continue
+        from portal.notifications import delivery
+
+        hidden = mailer.current().decrypt(secret) if secret else {"path": ""}
+        subject, text = delivery.written(name, language, {**context, **hidden}, mailer.current())
+        found.append(Mail(to, name.removeprefix("identity/"), subject, text, hidden["path"]))
+    return found
+
+
+def do_jobs(at: datetime | None = None) -> None:
+    """Do what the requests left to the worker, without sending mail (which would wipe the links)."""
+    from portal.jobs.models import Job, JobState
+
+    def due(session, _act):
+        rows = session.scalars(
+            sa.select(Job).where(Job.kind == identity.RESET_JOB, Job.state == JobState.ready)
+        )
+        return [(row.id, row.payload) for row in rows]
+
+    act = system_act(at or datetime.now(UTC))
+    for job_id, payload in db.read(due, act):
+        identity.mail_link(act, payload)
+        db.run(
+            lambda s, _a, i=job_id: s.execute(sa.update(Job).where(Job.id == i).values(state=JobState.done)),
+            act,
+        )
+
+
+def reset_link(browser: Browser, email: str = "aya@mizuki.example") -> str:
+    """Ask for a link in *browser*; the path in the newest mail."""
+    browser.post("/reset", email=email)
+    do_jobs()
+    return mails("reset")[-1].link
+
+
+def change(model: type, key: str, **values: Any) -> None:
+    db.run(lambda s, _a: s.execute(sa.update(model).where(model.id == key).values(**values)), now())
+
+
+__all__ = [
+    "NEW",
+    "PASSWORD",
+    "Browser",
+    "Mail",
+    "Path",
+    "Permission",
+    "Person",
+    "Seat",
+    "change",
+    "do_jobs",
+    "mails",
+    "new_id",
+    "now",
+    "person",
+    "proven",
+    "re",
+    "reset_link",
+    "small_app",
+    "staff",
+    "timedelta",
+    "work",
+]

@@ -1,0 +1,157 @@
+"""Two companies, their people, their providers, and a browser that goes there and comes back."""
+
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
+from typing import Any
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import Act, Proof, Role, new_id, system_act
+from portal.identity import service as identity
+from portal.identity.sso import discovery
+from portal.lib.http_client import Reach
+from portal.members.invitations.sso_adapter import Doors
+from tests.application.rows import insert
+from tests.identity.sso.mock_provider import CLIENT, SECRET, SUBJECT, Hostile, Lies
+
+TOKEN = "t0ken" * 8 + "xyz"  # of the form that links have
+BROWSER = "b" * 43
+REACH = Reach(loopback=True)
+
+
+def stranger(at: datetime | None = None, **changes: Any) -> Act:
+    """Somebody who is not signed in."""
+    act = replace(
+        system_act(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
+    )
+    return replace(act, **changes)
+
+
+def counts() -> dict[str, int]:
+    """How many rows there are of what a sign-in makes."""
+    names = ("session", "oidc_identity", "person", "seat", "message")
+    with db.current().read.connect() as connection:
+        found = {one: connection.scalar(sa.text(f"SELECT count(*) FROM {one}")) for one in names}
+        found["accepted"] = connection.scalar(
+            sa.text("SELECT count(*) FROM invitation WHERE state = 'accepted'")
+        )
+    return found
+
+
+@dataclass
+class World:
+    """The portal's side, with one provider of Mizuki's; *mina* is linked to it, *aya* is not."""
+
+    server: Hostile
+    setup: identity.Setup
+    member: str = ""
+    other: str = ""
+    mina: str = ""
+    aya: str = ""
+    provider: str = ""
+    before: dict[str, int] = field(default_factory=dict)
+
+    def fill(self) -> "World":
+        discovery.forget()
+        self.server.lies = Lies()
+        db.run(self._fill, system_act(datetime.now(UTC)))
+        self.provider = self.add_provider(self.member)
+        db.run(self._link, stranger(), person_id=self.mina)
+        self.before = counts()
+        return self
+
+    def _fill(self, session, act) -> None:
+        self.member = insert(
+            session, "member", id=new_id(), slug="mizuki", names={"en": "Mizuki Publishing Inc."}
+        )["id"]
+        self.other = insert(session, "member", id=new_id(), slug="hoshi", names={"en": "Hoshi Music Inc."})[
+            "id"
+        ]
+        self.mina = self.person(session, act, "mina@mizuki.example", self.member)
+        self.aya = self.person(session, act, "aya@mizuki.example", self.member)
+
+    @staticmethod
+    def person(session, act, email: str, *members: str | None) -> str:
+        made = identity.create_person(session, act, email=email, name=email.partition("@")[0], language="en")
+        for member in members:
+            insert(session, "seat", id=new_id(), person_id=made.id, member_id=member, roles=["viewer"])
+        return made.id
+
+    def add_provider(self, member: str | None, issuer: str = "", **changes: Any) -> str:
+        """Another provider, as an administrator enters it."""
+        admin = stranger(roles=frozenset({Role.administrator}), proof=Proof(None, "", datetime.now(UTC)))
+        given = {
+            "name": "Mizuki", "issuer": issuer or self.server.issuer, "client_id": CLIENT, "secret": SECRET,
+            "domains": ["mizuki.example"], "max_age": timedelta(hours=12),
+        }  # fmt: skip
+        return db.run(
+            identity.add_provider, admin, member_id=member, setup=self.setup, **{**given, **changes}
+        ).id
+
+    def _link(self, session, act, *, person_id: str, subject: str = SUBJECT) -> None:
+        insert(
+            session, "oidc_identity", id=new_id(), provider_id=self.provider, issuer=self.server.issuer, subject=subject,
+            person_id=person_id,
+        )  # fmt: skip
+
+    def invite(self, email: str = "mina2@mizuki.example", *, member: str | None = "", **changes: Any) -> str:
+        """An invitation; the hash of its token."""
+        hashed = sha256(TOKEN.encode()).hexdigest()
+
+        def row(session, act):
+            insert(
+                session, "invitation", id=new_id(), member_id=self.member if member == "" else member, email=email,
+                email_key=email, name="", roles=["viewer"], token_hash=hashed, by_staff=True, language="en",
+                **{"state": "pending", "expires_at": act.at + timedelta(days=1), **changes},
+            )  # fmt: skip
+
+        db.run(row, stranger())
+        self.before = counts()
+        return hashed
+
+    def update(self, statement: str, **values: Any) -> None:
+        db.run(lambda session, _act: session.execute(sa.text(statement), values), stranger())
+
+    # --- the browser ---
+
+    def begin(
+        self, *, provider: str = "", browser: str = BROWSER, act: Act | None = None, **more: Any
+    ) -> str:
+        return identity.begin(
+            act or stranger(),
+            provider_id=provider or self.provider,
+            browser=browser,
+            setup=self.setup,
+            **more,
+        )
+
+    def back(
+        self, response: dict[str, Any], *, provider: str = "", browser: str = BROWSER, act: Act | None = None
+    ):
+        return identity.finish(
+            act or stranger(), provider_id=provider or self.provider, response=identity.Response(**response),
+            browser=browser, setup=self.setup, registry=Doors(),
+        )  # fmt: skip
+
+    def come(self, **more: Any):
+        """There and back."""
+        return self.back(self.server.authorize(self.begin(**more)))
+
+    def signed_in(self, person_id: str, *, member: str | None = "") -> Act:
+        """An act of somebody who is signed in and has just proved it."""
+        now = datetime.now(UTC)
+        return stranger(
+            now, person_id=person_id, member_id=self.member if member == "" else member,
+            roles=frozenset({Role.viewer}), proof=Proof(None, "", now),
+        )  # fmt: skip
+
+    def link(self, person_id: str, **more: Any):
+        """Link a company account to somebody who is signed in."""
+        act = self.signed_in(person_id)
+        provider = more.pop("provider", self.provider)
+        address = identity.begin_link(
+            act, provider_id=provider, browser=BROWSER, setup=self.setup, registry=Doors()
+        )
+        return self.back(self.server.authorize(address), act=more.pop("act", act), provider=provider)

@@ -1,0 +1,273 @@
+"""How many pages a job takes: counted in the browser, for those who have nothing but a mail or a table.
+
+A page that is opened, and a form with the page that answers it, are one load each.
+"""
+
+import csv
+import io
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser, Page, Request
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, new_id
+from portal.drafting.composition.brief_parser import toml_of
+from portal.members import service as members
+from portal.rehearsal import scenario
+from tests.browser.site import Site
+from tests.journeys.people import Person, at_a_browser
+from tests.journeys.stage import (
+    EMAIL,
+    NAME,
+    PASSWORD,
+    STAFF_EMAIL,
+    a_draft_is_published,
+    a_member_is_asked_and_invited,
+    a_vote_is_opened,
+    an_officer,
+    mailed_link,
+    the_example,
+    the_only,
+    the_staff,
+)
+from tests.support.sessions import next_code
+
+pytestmark = pytest.mark.browser
+
+FOR_A_MEMBER = 12
+FOR_STAFF = 25
+WORKS = "作品名,英題,種別,発表年\n星空の灯台,The Starlit Lighthouse,テレビ,2014\n川辺の猫,The Riverside Cat,映画,2018\n"
+
+
+class Loads:
+    """The pages that a browser window has loaded, in order."""
+
+    def __init__(self, page: Page) -> None:
+        self.addresses: list[str] = []
+        page.on("request", self._request)
+
+    def _request(self, request: Request) -> None:
+        if (
+            request.is_navigation_request()
+            and request.redirected_from is None
+            and request.frame.parent_frame is None
+        ):
+            self.addresses.append(f"{request.method} {request.url}")
+
+    def __str__(self) -> str:
+        return "\n".join(f"{number:3} {address}" for number, address in enumerate(self.addresses, 1))
+
+
+# --- a member -------------------------------------------------------------------------------------
+
+
+def test_a_member_with_nothing_but_the_invitations_mail(
+    browser: Browser, portal: Site, tmp_path: Path
+) -> None:
+    """Accept, take part, give works, read the draft, sign off: at most 12 loads."""
+    staff = the_staff()
+    an_officer()
+    campaign_id = a_member_is_asked_and_invited(staff)
+    naoko = at_a_browser(browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD)
+    link = mailed_link(portal, EMAIL)
+    loads = Loads(naoko.page)
+    she_accepts_and_gives_her_works(naoko, link, tmp_path)
+    a_vote_is_opened(staff, a_draft_is_published(staff, campaign_id))
+    she_reads_and_signs_off(naoko)
+    print(loads)
+    assert naoko.complaints == []
+    assert len(loads.addresses) <= FOR_A_MEMBER, str(loads)
+
+
+def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> None:
+    naoko.opens(link)
+    naoko.accepts_the_invitation()
+    naoko.clicks("Take part")
+    naoko.clicks("Works")
+    table = folder / "works.csv"
+    table.write_text(WORKS, encoding="utf-8-sig")
+    naoko.gives_the_file("File", table)
+    naoko.clicks("Read the file")
+    naoko.clicks("Put these into the list")
+    naoko.clicks("Submit the list")
+    naoko.chooses("Publicly")
+    naoko.clicks("Submit")
+    naoko.sees("2 works are submitted")
+
+
+def she_reads_and_signs_off(naoko: Person) -> None:
+    naoko.clicks("Home")
+    naoko.clicks("Sign off")
+    naoko.sees("Example Motion Labs", "髙橋映像株式会社")
+    naoko.chooses("Approve")
+    naoko.chooses("We approve the text.")
+    naoko.chooses("We give the mandate.")
+    naoko.chooses("Publicly", begins=True)
+    naoko.chooses("In both editions", begins=True)
+    naoko.proves_who_it_is()
+    naoko.clicks("Place the decision")
+    naoko.sees("This is the receipt.", "approves")
+
+
+# --- the secretariat ------------------------------------------------------------------------------
+
+KANJI = ("青空", "赤松", "石橋", "海辺", "江戸川", "大月", "風間", "北山", "草原", "光村", "小波", "桜木")
+KANA = (
+    "アオゾラ",
+    "アカマツ",
+    "イシバシ",
+    "ウミベ",
+    "エドガワ",
+    "オオツキ",
+    "カザマ",
+    "キタヤマ",
+    "クサハラ",
+    "コウムラ",
+    "コナミノ",
+    "サクラギ",
+)
+LATIN = (
+    "Aozora",
+    "Akamatsu",
+    "Ishibashi",
+    "Umibe",
+    "Edogawa",
+    "Otsuki",
+    "Kazama",
+    "Kitayama",
+    "Kusahara",
+    "Komura",
+    "Konamino",
+    "Sakuragi",
+)
+TRADES = (
+    ("映像", "エイゾウ", "Eizo", "animation"),
+    ("出版", "シュッパン", "Shuppan", "publishing"),
+    ("遊戯", "ユウギ", "Games", "games"),
+)
+
+
+def invented_members() -> list[dict[str, str]]:
+    """36 companies in both scripts, none of which exists."""
+    return [
+        {
+            "slug": f"{latin}-{trade}".lower(), "name_en": f"{latin} {trade} Inc.", "name_ja": f"{kanji}{work}株式会社",
+            "name_kana": kana + reading, "category": category, "country": "JP",
+            "contact_email": f"legal@{latin}-{trade}.example".lower(),
+        }
+        for kanji, kana, latin in zip(KANJI, KANA, LATIN, strict=True)
+        for work, reading, trade, category in TRADES
+    ]  # fmt: skip
+
+
+def as_csv(rows: list[dict[str, str]]) -> bytes:
+    text = io.StringIO(newline="")
+    writer = csv.DictWriter(text, list(rows[0]))
+    writer.writeheader()
+    writer.writerows(rows)
+    return text.getvalue().encode("utf-8-sig")
+
+
+def test_staff_from_a_table_of_36_members_to_an_open_vote(
+    browser: Browser, portal: Site, tmp_path: Path
+) -> None:
+    """Sign in, enter the members, invite their people, set up the campaign, write, publish, open: at most 25 loads."""
+    staff = the_staff()
+    an_officer()
+    rows = invented_members()
+    assert len({row["slug"] for row in rows}) == 36
+    sakura = at_a_browser(
+        browser, portal.url, email=STAFF_EMAIL, password=PASSWORD, code=partial(next_code, STAFF_EMAIL)
+    )
+    loads = Loads(sakura.page)
+    sakura.signs_in()
+    she_enters_and_invites(sakura, rows, tmp_path)
+    she_sets_up_a_campaign_and_asks_all(sakura)
+    their_people_come_in_and_take_part(portal, staff, rows)
+    she_writes_publishes_and_opens(sakura, tmp_path)
+    print(loads)
+    assert sakura.complaints == []
+    assert the_only(portal, "round")
+    assert len(loads.addresses) <= FOR_STAFF, str(loads)
+
+
+def she_enters_and_invites(sakura: Person, rows: list[dict[str, str]], folder: Path) -> None:
+    table = folder / "members.csv"
+    table.write_bytes(as_csv(rows))
+    sakura.clicks("Members")
+    sakura.clicks("Import a table")
+    sakura.gives_the_file("Members table (CSV)", table)
+    sakura.clicks("Look at the table")
+    sakura.clicks("Enter these members")
+    sakura.sees("36 members")
+    sakura.clicks("Invite many")
+    sakura.page.locator("#lines").fill(
+        "\n".join(
+            f"{row['slug']}, {row['contact_email']}, {row['name_ja']} 法務担当, General Counsel"
+            for row in rows
+        )
+    )
+    sakura.clicks("Look at the lines")
+    sakura.proves_who_it_is()
+    sakura.clicks("Send these invitations")
+    sakura.sees("36 people have been invited.")
+
+
+def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
+    sakura.clicks("Campaigns")
+    sakura.clicks("New campaign")
+    sakura.fills("Title in English", "Fable Video 2: use of members' works")
+    sakura.fills("Title in Japanese", "「Fable Video 2」における会員著作物の利用について")
+    sakura.fills("Addressee: company, Latin letters", "Example Motion Labs, Inc.")
+    sakura.fills("Addressee: postal address, a line each", "100 Invention Way\nSample City, CA 90000")
+    sakura.clicks("Save")
+    boxes = sakura.page.locator("main input[type=checkbox]")
+    assert boxes.count() == 36
+    for box in boxes.all():
+        box.check()
+    sakura.clicks("Ask these members")
+
+
+def their_people_come_in_and_take_part(portal: Site, staff: Act, rows: list[dict[str, str]]) -> None:
+    """The members' own doing, each at its own desk: accept what came by mail, and join."""
+    links = {row["contact_email"]: mailed_link(portal, row["contact_email"]) for row in rows}
+    campaign_id = the_only(portal, "campaign")
+    for row in rows:
+        stranger = Act(
+            at=datetime.now(UTC), person_id=None, person_name="", member_id=None, roles=frozenset(),
+            language="ja", address=None, user_agent="test", request_id=new_id(), authority="",
+        )  # fmt: skip
+        accepted = db.run(
+            members.accept_invitation,
+            stranger,
+            token=links[row["contact_email"]].rsplit("/")[-1],
+            name="法務 担当",
+            password=PASSWORD,
+        )
+        seat = db.read(lambda session, _act, one=accepted.seat_id: members.seat(session, one), staff)
+        act = scenario.acting(seat, datetime.now(UTC))
+        db.run(campaigns.answer, act, campaign_id=campaign_id, member_id=seat.member_id, join=True)
+
+
+def she_writes_publishes_and_opens(sakura: Person, folder: Path) -> None:
+    sakura.clicks("Home")
+    sakura.clicks("Write the draft")
+    sakura.clicks("Use a file instead")
+    sakura.page.locator("#text").fill(toml_of(the_example().as_json()))
+    sakura.clicks("Compose")
+    sakura.gives_the_captured_files(folder, 4)
+    sakura.clicks("Add these exhibits")
+    sakura.sees("4 exhibits are added.")
+    sakura.clicks("Publish a revision")
+    sakura.fills("What changed and why", "The first revision, for your comments.")
+    sakura.clicks("Publish")
+    sakura.clicks("Home")
+    sakura.clicks("Open the vote")
+    sakura.clicks("Check")
+    sakura.sees("The rule in words")
+    sakura.clicks("Open the vote")
+    sakura.sees("The vote is open; the members are told.")

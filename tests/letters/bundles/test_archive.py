@@ -1,0 +1,212 @@
+"""Everything about a letter in one file, and how the sealing is seen to go on."""
+
+import io
+import json
+import zipfile
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+import sqlalchemy as sa
+from hypothesis import given
+from hypothesis import strategies as st
+from pyhanko.pdf_utils.reader import PdfFileReader
+
+from portal import app, db
+from portal.core.actor import Role
+from portal.core.digest import digest_bytes
+from portal.core.errors import Conflict, NotFound
+from portal.evidence import service as evidence
+from portal.letters import service as letters
+from portal.letters.bundles import archive as bundle_archive
+from portal.letters.bundles import tasks as bundle_tasks
+from portal.letters.issuance import service as issuance
+from portal.notifications import delivery, mailer
+from portal.signoffs.receipts.document import verify_receipt
+from portal.signoffs.receipts.verification import verify_logged
+from portal.tasks import service as tasks
+from portal.tasks.service import ErrandState
+from tests.conftest import make_act
+from tests.letters.world import open_test_house
+
+AT = datetime(2026, 11, 20, 9, 41, 7, tzinfo=UTC)
+
+
+def silent(_done: int, _total: int) -> None: ...
+
+
+# --- the file, pure -------------------------------------------------------------------------------
+
+names = st.text(st.sampled_from("ab/-._0"), min_size=1, max_size=12)
+
+
+@given(st.dictionaries(names, st.binary(max_size=50), max_size=8), st.randoms())
+def test_the_same_files_give_the_same_bytes(files, random):
+    """In whatever order they come."""
+    shuffled = list(files.items())
+    random.shuffle(shuffled)
+    one = bundle_archive.zipped({key: lambda data=data: data for key, data in files.items()}, AT, silent)
+    other = bundle_archive.zipped({key: lambda data=data: data for key, data in shuffled}, AT, silent)
+    assert one == other
+    with zipfile.ZipFile(io.BytesIO(one)) as archive:
+        assert archive.testzip() is None
+        assert archive.namelist() == sorted(files)
+        assert {entry.date_time for entry in archive.infolist()} <= {(2026, 11, 20, 9, 41, 6)}
+        assert {entry.compress_type for entry in archive.infolist()} <= {zipfile.ZIP_STORED}
+
+
+@pytest.mark.parametrize(
+    ("typed", "safe"),
+    [
+        ("../../etc/passwd", "etc-passwd"),
+        ("001-Takahashi Eizo Inc.", "001-Takahashi-Eizo-Inc"),
+        ("002-髙橋映像", "002"),
+        ("CON\x00.txt", "CON-.txt"),
+        ("a" * 300, "a" * 60),
+    ],
+)
+@pytest.mark.asvs("5.3.2")
+def test_names_of_files_are_safe(typed, safe):
+    assert bundle_archive.safe_name(typed) == safe
+
+
+@pytest.mark.parametrize(
+    ("name", "ending"), [("shot.PNG", ".png"), ("a.tar.gz", ".gz"), ("x./../y", ""), ("x.p ng", ""), ("", "")]
+)
+def test_endings_of_files_are_plain(name, ending):
+    assert bundle_archive.extension(name) == ending
+
+
+# --- from a letter --------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def house(tmp_path):
+    house = open_test_house(tmp_path / "house")
+    mailer.configure(delivery.mailer_for(house.settings))
+    return house
+
+
+@pytest.fixture
+def reserved(database, stage_of, house):
+    """A stage whose letter has its number and waits to be sealed."""
+    stage = stage_of(3, officers=1)
+    for exhibit in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
+        house.files.put(str(exhibit.number).encode())  # as the stage has described it
+    stage.open("2/3")
+    stage.carry(0, 1)
+    stage.countersign()
+    issue = db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+    return stage, issue
+
+
+def follower(issue) -> tasks.ErrandView:
+    found = db.read(lambda s, _a: tasks.by_key(s, issuance.seal_key(issue.id)), make_act(Role.auditor))
+    assert found is not None
+    return found
+
+
+def test_the_sealing_is_seen_to_go_on_and_ends_with_the_letter(reserved, house, monkeypatch):
+    stage, issue = reserved
+    assert (follower(issue).state, follower(issue).percent) == (ErrandState.waiting, 0)
+    seen = []
+
+    def slow(*given, **more):
+        seen.append(follower(issue))
+        return sealing(*given, **more)
+
+    sealing = issuance.seal_pdf
+    monkeypatch.setattr(issuance, "seal_pdf", slow)
+    monkeypatch.setattr("portal.tasks.runner.SECOND", 0)
+    app.make_worker(house).drain(stage.staff.at)
+    assert [(one.state, one.step) for one in seen] == [(ErrandState.running, 1), (ErrandState.running, 3)]
+    assert [one.percent for one in seen] == [27, 72]
+    assert follower(issue).state is ErrandState.done
+    assert issue.reference in str(follower(issue).said)
+    assert db.read(tasks.mine, stage.staff)[0].onward.path == f"/issues/{issue.id}"
+
+
+def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
+    stage, issue = reserved
+    worker = app.make_worker(house)
+    with pytest.raises(Conflict):
+        db.run(bundle_tasks.ask, stage.staff, issue_id=issue.id)
+    worker.drain(stage.staff.at)
+    made = [bundled(stage.staff, issue, worker, house) for _ in range(2)]
+    assert made[0] == made[1]
+    with zipfile.ZipFile(io.BytesIO(made[0])) as archive:
+        files = {name: archive.read(name) for name in archive.namelist()}
+    issued = db.read(letters.issue, stage.staff, issue.id)
+    for view in issued.editions:
+        name = view.edition
+        assert digest_bytes(files[f"{name}/letter.{name}.pdf"]) == view.file_digest
+        assert digest_bytes(files[f"{name}/schedule.{name}.csv"]) == view.schedule_digest
+        (seal,) = PdfFileReader(io.BytesIO(files[f"{name}/letter.{name}.pdf"])).embedded_signatures
+        assert "countersigned by Officer 0" in seal.sig_object["/Reason"]
+        projection = db.read(letters.edition, stage.staff, issue_id=issue.id, name=name)[1]
+        assert json.loads(files[f"{name}/record.{name}.json"]) == projection
+    receipts = [json.loads(data) for name, data in files.items() if name.startswith("association/receipts/")]
+    assert len(receipts) == 2
+    assert all(verify_logged(one, house.log_key.vkey) for one in receipts)
+    assert files["association/certificate.pdf"].startswith(b"%PDF")
+    assert files["checking/log.vkey"].decode().strip() == house.log_key.vkey
+    assert b"BEGIN CERTIFICATE" in files["checking/seal.pem"]
+    readme = files["README.txt"].decode()
+    for name in files.keys() - {"README.txt"}:
+        assert readme.count(name) >= 2, name  # in English and in Japanese
+        assert digest_bytes(files[name]) in readme
+    assert "Do not pass it on to others." in readme
+    assert "書簡の検証方法" in readme
+
+
+def bundled(staff, issue, worker, house) -> bytes:
+    asked = db.run(bundle_tasks.ask, staff, issue_id=issue.id)
+    worker.drain(staff.at + timedelta(seconds=1))
+    file = db.read(tasks.file_of, staff, errand_id=asked)
+    assert file.name == f"{issue.reference}.zip"
+    return house.passing.get(file.digest)
+
+
+def test_a_member_gets_what_it_may_pass_on_and_its_own_receipt(reserved, house):
+    stage, issue = reserved
+    worker = app.make_worker(house)
+    worker.drain(stage.staff.at)
+    member = stage.signatories[stage.member_ids[0]]
+    with zipfile.ZipFile(io.BytesIO(bundled(member, issue, worker, house))) as archive:
+        files = {name: archive.read(name) for name in archive.namelist()}
+    assert {name.partition("/")[0] for name in files} == {
+        "README.txt",
+        "public",
+        "checking",
+        "exhibits",
+        "own",
+    }
+    (receipt,) = [
+        json.loads(data) for name, data in files.items() if name.startswith("own/") and name.endswith("json")
+    ]
+    assert verify_receipt(receipt.get("receipt", receipt))
+    everything = b"".join(files.values())
+    assert stage.member_ids[0].encode() in everything
+    assert stage.member_ids[1].encode() not in everything, "of another company"
+
+
+def test_a_stranger_to_the_vote_gets_nothing(reserved, house):
+    stage, issue = reserved
+    app.make_worker(house).drain(stage.staff.at)
+    stranger = replace(stage.signatories[stage.member_ids[0]], member_id="f" * 32)
+    with pytest.raises(NotFound):
+        db.run(bundle_tasks.ask, stranger, issue_id=issue.id)
+
+
+def test_the_addressee_edition_is_for_those_who_signed_where_it_is_allowed(reserved, house):
+    stage, issue = reserved
+    worker = app.make_worker(house)
+    worker.drain(stage.staff.at)
+    signed, _, silent = stage.signatories.values()
+    with db.transaction() as session:
+        allowed = json.dumps({"members_get_addressee_edition": True})
+        session.execute(sa.text("UPDATE association SET settings = :allowed"), {"allowed": allowed})
+    assert db.read(letters.edition, signed, issue_id=issue.id, name="addressee")
+    with pytest.raises(NotFound):
+        db.read(letters.edition, silent, issue_id=issue.id, name="addressee")
+    assert b"letter.addressee.pdf" not in bundled(silent, issue, worker, house)

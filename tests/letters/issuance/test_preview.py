@@ -1,0 +1,172 @@
+"""The letter as it would look now: the real pages, and nothing that could be taken for a letter."""
+
+import re
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.audit.models import LogEntry
+from portal.core.errors import Conflict, Forbidden, NotFound
+from portal.letters.issuance import preview
+from portal.letters.issuance import service as issuance
+from portal.letters.models import Edition, Issue
+from portal.letters.verification import service as verification
+from portal.signoffs import service as signoffs
+from portal.tasks import service as tasks
+from tests.letters.world import open_test_house
+from tests.lib.pdf.poppler import pages_of
+from tests.signoffs.stage import CONSENTS
+
+EDITIONS = ("addressee", "public")
+
+
+@pytest.fixture
+def house(tmp_path):
+    return open_test_house(tmp_path / "house")
+
+
+@pytest.fixture
+def lite(database, stage_of):
+    return stage_of()
+
+
+def texts(pdf):
+    """The text of each page, every run of white space as one space."""
+    return [" ".join(page.split()) for page in pages_of(pdf)]
+
+
+def draft(stage, house, edition="addressee", act=None):
+    made = preview.draft(act or stage.staff, round_id=stage.round.id, edition=edition, house=house)
+    return made.pdf
+
+
+def rows(database):
+    """Everything that a draft must leave as it was."""
+    with database.sessions() as session:
+        return [
+            session.scalar(sa.select(sa.func.count()).select_from(one)) for one in (LogEntry, Issue, Edition)
+        ]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("edition", EDITIONS)
+def test_every_page_says_in_both_languages_that_it_is_a_draft(lite, house, edition):
+    lite.open("2/3")
+    lite.carry(0, 1)
+    lite.countersign()
+    pages = texts(draft(lite, house, edition))
+    assert len(pages) > 4
+    for page in pages:
+        assert "草案 / DRAFT" in page
+        assert "this is not a letter" in page
+        assert "書簡ではありません" in page
+    whole = " ".join(pages)
+    assert "株式会社第0社" in whole
+    assert "Officer 0" in whole
+    assert "FCA-" not in whole  # no reference
+    assert "/verify" not in whole
+
+
+@pytest.mark.integration
+def test_it_is_the_letter_but_for_number_seal_and_stamp(lite, house):
+    """What officers see before they sign is what is issued afterwards, page by page."""
+    lite.open("2/3")
+    lite.carry(0, 1)
+    lite.countersign()
+    before = texts(draft(lite, house))
+    view = db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=house)
+    issuance.seal(lite.staff, issue_id=view.id, house=house)
+    with db.current().readers() as session:
+        digest = session.scalar(sa.select(Edition.file_digest).where(Edition.edition == "addressee"))
+    after = texts(house.files.get(digest))
+    assert len(before) == len(after)
+
+    def body(page):
+        stamped = r"草案 / DRAFT DRAFT: this is not a letter\. It has no number and no seal\. 草案：書簡ではありません。文書番号もeシールもありません。"
+        numbered = rf"{view.reference}|Reference|文書番号"
+        return re.sub(r"\s+", "", re.sub(numbered, "", re.sub(stamped, "", page)))
+
+    for old, new in zip(before[:-1], after[:-1], strict=True):
+        assert body(old) == body(new)
+
+
+@pytest.mark.integration
+def test_it_follows_the_answers_while_the_vote_runs(lite, house):
+    lite.open("unanimity")
+    assert "0 members approved this letter" in " ".join(texts(draft(lite, house)))
+    lite.sign(0)
+    lite.sign(1, consents={**CONSENTS, "naming": "addressee"})
+    addressee, public = (" ".join(texts(draft(lite, house, one))) for one in EDITIONS)
+    assert "2 members approved this letter; all of them are named here." in addressee
+    assert "株式会社第1社" in addressee
+    assert "2 members approved this letter; 1 of them are named here." in public
+    assert "株式会社第1社" not in public
+    lite.withdraw(0)
+    assert "株式会社第0社" not in " ".join(texts(draft(lite, house)))
+
+
+def test_checking_it_says_that_it_is_a_draft(lite, house):
+    lite.open("2/3")
+    lite.carry(0, 1)
+    before = rows(db.current())
+    for edition in EDITIONS:
+        checked = verification.check_upload(draft(lite, house, edition), house=house)
+        assert not checked.genuine
+        assert checked.verdict.finding == "draft"
+        assert checked.verdict.sentence.render("en").startswith("This file is marked as a draft.")
+        assert checked.entry is None
+    assert rows(db.current()) == before  # nothing of it is registered, numbered or logged
+
+
+def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
+    lite.open("2/3")
+    lite.carry(0, 1)
+    db.run(signoffs.refuse, lite.officers[0], round_id=lite.round.id, reason="The second demand is too wide.")
+    with pytest.raises(Conflict, match="leads to no letter"):
+        draft(lite, house)
+    lite.open("2/3")
+    with pytest.raises(NotFound):
+        draft(lite, house, "secret")
+    with pytest.raises(Forbidden):
+        draft(lite, house, act=lite.signatories[lite.member_ids[0]])
+    lite.carry(0, 1)
+    lite.countersign()
+    db.run(issuance.reserve, lite.staff, letter_id=lite.letter_id, house=house)
+    with pytest.raises(Conflict, match="has its number already"):
+        draft(lite, house)
+
+
+def test_officers_learn_before_they_sign_that_the_text_names_who_must_not_be(lite, house, monkeypatch):
+    """While the vote runs it may be that the company still agrees; once carried, the letter cannot be issued."""
+    lite.open("2/3")
+    real = issuance.records.hidden_mentions
+    seen = []
+    monkeypatch.setattr(
+        issuance.records,
+        "hidden_mentions",
+        lambda full, edition: seen.append(edition) or (("sections", "X"),),
+    )
+    lite.sign(0)
+    draft(lite, house)
+    assert not seen
+    lite.sign(1)
+    lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
+    with pytest.raises(Conflict, match="The text names X"):
+        draft(lite, house)
+    monkeypatch.setattr(issuance.records, "hidden_mentions", real)
+    draft(lite, house)
+
+
+@pytest.mark.integration
+def test_a_long_one_is_set_by_the_worker(lite, house):
+    lite.open("2/3")
+    lite.carry(0, 1)
+    act = lite.staff
+    assert db.read(preview.works_listed, act, round_id=lite.round.id) == 6
+    errand_id = db.run(preview.ask, act, round_id=lite.round.id, edition="public")
+    assert db.run(preview.ask, act, round_id=lite.round.id, edition="public") == errand_id
+    tasks.doer({preview.DRAFT: preview.drafter(house)})(act, {"errand_id": errand_id})
+    file = db.read(tasks.file_of, act, errand_id=errand_id)
+    assert file.name == "draft.revision-1.public.pdf"
+    assert "草案 / DRAFT" in texts(house.passing.get(file.digest))[0]

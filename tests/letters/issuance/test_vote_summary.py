@@ -1,0 +1,123 @@
+"""What the record says was counted: from the acts themselves, and equal to the verdict."""
+
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from portal import db
+from portal.letters import service as letters
+from portal.letters.issuance import service as issuance
+from portal.letters.issuance import vote_summary
+from portal.letters.pdf.certificate import certificate_pdf
+from portal.letters.record.schema import Edition, ScheduledWork, project
+from portal.signoffs import service as signoffs
+from portal.signoffs.quorum.evaluation import Voice, Voter, evaluate, parse_rule
+from tests.letters.pdf.test_certificate import alternatives
+from tests.letters.world import open_test_house
+from tests.lib.pdf.poppler import squeezed, text_of
+from tests.signoffs.corrections.test_service import amend
+
+AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
+
+
+def act(member, approves, hours):
+    return SimpleNamespace(member_id=member, approves=approves, at=AT + timedelta(hours=hours))
+
+
+def test_categories_the_largest_first():
+    roll = [
+        SimpleNamespace(member_id=n, category=c)
+        for n, c in enumerate(["music", "film", "film", "music", "film"])
+    ]
+    stand = {0: act(0, True, 1), 1: act(1, False, 1)}
+    assert vote_summary.categories_of(roll, stand) == [
+        {"category": "film", "approved": 0, "other": 1, "unanswered": 2},
+        {"category": "music", "approved": 1, "other": 0, "unanswered": 1},
+    ]
+
+
+def test_works_by_kind_and_year():
+    works = [
+        ScheduledWork(("m",), "x", {}, kind, year)
+        for kind, year in [("tv", 2001), ("film", None), ("tv", 2001), ("film", 1999)]
+    ]
+    assert vote_summary.works_of(works) == [
+        {"kind": "film", "year": 1999, "works": 1}, {"kind": "film", "year": None, "works": 1},
+        {"kind": "tv", "year": 2001, "works": 2},
+    ]  # fmt: skip
+
+
+def test_conditions_with_their_parts():
+    rule = parse_rule(
+        {"kind": "any", "of": [{"kind": "count", "at_least": 2}, {"kind": "declines_at_most", "at_most": 0}]}
+    )
+    verdict = evaluate(rule, [Voter("a", "film"), Voter("b", "film")], {"a": Voice.approve})
+    found = vote_summary.conditions_of(verdict.conditions, ("en", "ja"))
+    assert [(one["have"], one["need"], one["met"], one["depth"]) for one in found] == [
+        (1, 1, True, 0), (1, 2, False, 1), (0, 0, True, 1),
+    ]  # fmt: skip
+    assert all(set(one["sentence"]) == {"en", "ja"} for one in found)
+
+
+@pytest.mark.integration
+def test_a_correction_during_the_vote_is_on_record_and_on_the_certificate(database, stage_of, tmp_path):
+    """Approvals of before name another digest than the letter's: the record says why they count."""
+    lite = stage_of()
+    lite.open("1/3")
+    lite.sign(0)
+    made = amend(lite)
+    later = lite.at(lite.staff, made.object_until)
+    lite.round = db.run(signoffs.close_round, later, round_id=lite.round.id)
+    lite.countersign()
+    house = open_test_house(tmp_path)
+    view = db.run(issuance.reserve, later, letter_id=lite.letter_id, house=house)
+    record = db.read(letters.full_record_of, lite.staff, view.id)
+    (one,) = record["counted"]["amendments"]
+    assert (one["before"], one["after"]) == (made.before_digest, record["revision"]["digest"])
+    printed = squeezed(text_of(certificate_pdf(record), "-raw"))
+    assert "Acommawasmissing." in printed
+    assert made.before_digest in printed
+
+
+@pytest.mark.integration
+def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stage_of, tmp_path):
+    stage = stage_of()
+    stage.open()
+    stage.carry()
+    stage.countersign()
+    house = open_test_house(tmp_path)
+    view = db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+    record = db.read(letters.full_record_of, stage.staff, view.id)
+    found = record["counted"]
+    assert found["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
+    assert sum(row["approved"] for row in found["categories"]) == 3
+    assert all(one["met"] for one in found["conditions"])
+    assert found["needed"] == 2
+    assert "animation" in squeezed(text_of(certificate_pdf(record), "-raw"))
+    for edition in Edition:
+        assert "counted" not in project(record, edition, [])[0]
+
+
+@pytest.mark.integration
+def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how(
+    database, stage_of, tmp_path
+):
+    stage = stage_of(5, officers=1)
+    stage.open("1/5")
+    stage.sign(1, "decline", reason="長" * 1_990 + "以上。")
+    stage.sign(2, "abstain")
+    stage.carry(0)
+    stage.countersign()
+    view = db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=open_test_house(tmp_path))
+    pdf = certificate_pdf(db.read(letters.full_record_of, stage.staff, view.id))
+    read = squeezed(text_of(pdf, "-raw"))
+    for number, answer in enumerate(("approves", "declines", "abstains")):
+        assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Placed:" in read
+    assert read.count("Onwhatauthority:Director") == 3
+    assert read.count("Noanswertothistext") == 2
+    assert read.count("長") >= 1_990
+    *_, territories, stages, timeline = alternatives(pdf)
+    assert territories.startswith("Territories.")
+    assert "21 November 2026: quiet outreach" in stages
+    assert "Vote 1 closed: the quorum was reached" in timeline

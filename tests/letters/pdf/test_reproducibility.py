@@ -1,0 +1,40 @@
+"""Letters that were issued stay what they are: the same record gives the same document, version after version.
+
+Verification renders an old letter's record anew and compares; a change that moves a comma in all letters makes
+every one of them "not the registered pages". Whoever means such a change raises `record.LAYOUT` and keeps the old one.
+"""
+
+import hashlib
+import io
+
+import pytest
+from pyhanko.pdf_utils.reader import PdfFileReader
+
+from portal.letters.pdf.letter import letter_pdf
+from portal.letters.verification.pdf_reader import _plain
+from tests.lib.pdf.examples import sample
+
+
+def document_digest(pdf):
+    """Over every object with its streams unpacked: what another zlib packs otherwise is the same document."""
+    reader = PdfFileReader(io.BytesIO(pdf))
+    digest = hashlib.sha256()
+    for ref in sorted(reader.xrefs.explicit_refs_in_revision(0), key=lambda ref: ref.idnum):
+        digest.update(b"%d " % ref.idnum + _plain(reader.get_object(ref)))
+    return digest.hexdigest()
+
+
+@pytest.mark.parametrize(
+    ("options", "digest"),
+    [
+        ({"languages": ("en", "ja")}, "b205c20bfef56e71445f1c7e7c2e0eb8d9ea166da171cb90143bfd6302e3f3fa"),
+        (
+            {"languages": ("ja",), "edition": "public", "rehearsal": True},
+            "1a491e366a427ddf76b1dc0eb391e66a9a0215dee6e6fc3ffafb24dc4b80f34b",
+        ),
+        ({"each": 30}, "650812a2e88e34cb537818965a73e7effc0645d78568bd634c609c03962de799"),  # a long table
+    ],
+)
+def test_a_letter_is_the_document_it_was(options, digest):
+    record, schedule = sample(**options)
+    assert document_digest(letter_pdf({**record, "layout": 3}, schedule)) == digest

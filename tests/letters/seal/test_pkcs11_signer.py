@@ -1,0 +1,175 @@
+"""The seal's key in a PKCS#11 token: it seals there, cannot be taken out, and what is wrong is said plainly."""
+
+import os
+import subprocess
+from dataclasses import replace
+from pathlib import Path
+
+import pkcs11
+import pytest
+from cryptography.hazmat.primitives.serialization import Encoding, load_der_public_key
+from pkcs11 import Attribute, ObjectClass
+from pkcs11.util.ec import encode_ec_public_key, encode_named_curve_parameters
+from pkcs11.util.rsa import encode_rsa_public_key
+
+from portal.letters.seal import pkcs11_signer
+from portal.letters.seal.pkcs11_signer import Token, load_token_sealer
+from portal.letters.seal.signer import BadSealKey, seal_pdf
+from portal.letters.verification.verifier import Outcome, StepName, verify_bytes
+from tests.letters.authorities import Authorities
+from tests.letters.seal_examples import AT, projection_of, stand_in_pdf
+from tests.letters.world import open_test_house
+from tests.support.programs import softhsm, tool
+
+pytestmark = pytest.mark.integration
+
+PIN = "2468"
+TOKENS = {
+    "Seal": ("letters",),
+    "Curve": ("letters",),
+    "Several": ("old", "new"),
+    "Empty": (),
+    "Bare": ("letters",),
+}
+
+
+@pytest.fixture(scope="module")
+def token(tmp_path_factory):
+    """The place of a key with its certificate; the module has the other `TOKENS` too."""
+    module, folder = softhsm(), tmp_path_factory.mktemp("token")
+    (folder / "tokens").mkdir()
+    (folder / "conf").write_text(f"directories.tokendir = {folder}/tokens\nlog.level = ERROR\n")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOFTHSM2_CONF", str(folder / "conf"))
+        for name in TOKENS:
+            command = [
+                tool("softhsm2-util"),
+                "--init-token",
+                "--free",
+                "--label",
+                name,
+                "--pin",
+                PIN,
+                "--so-pin",
+                "1357",
+            ]
+            subprocess.run(command, check=True, capture_output=True)
+        here, library = Authorities(), pkcs11.lib(str(module))
+        for name, keys in TOKENS.items():
+            with library.get_token(token_label=name).open(rw=True, user_pin=PIN) as session:
+                for key in keys:
+                    fill(session, key, here, curve=name != "Seal", certified=name != "Bare")
+        (folder / "root.pem").write_text(here.pem())
+        yield Token(module, PIN, "Seal")
+
+
+def fill(session, label, here, *, curve, certified):
+    """A key made in the token, and its certificate."""
+    if curve:
+        named = {Attribute.EC_PARAMS: encode_named_curve_parameters("secp256r1")}
+        parameters = session.create_domain_parameters(pkcs11.KeyType.EC, named, local=True)
+        public, _ = parameters.generate_keypair(store=True, label=label, id=label.encode())
+        key = load_der_public_key(encode_ec_public_key(public))
+    else:
+        public, _ = session.generate_keypair(
+            pkcs11.KeyType.RSA, 2048, store=True, label=label, id=label.encode()
+        )
+        key = load_der_public_key(encode_rsa_public_key(public))
+    if certified:
+        certificate = here._certificate(f"Seal {label}", key)
+        session.create_object(
+            {
+                Attribute.CLASS: ObjectClass.CERTIFICATE, Attribute.CERTIFICATE_TYPE: pkcs11.CertificateType.X_509,
+                Attribute.TOKEN: True, Attribute.LABEL: "its name is no help", Attribute.SUBJECT: certificate.subject.public_bytes(),
+                Attribute.VALUE: certificate.public_bytes(Encoding.DER),
+            }
+        )  # fmt: skip
+
+
+def root():
+    """The root's certificate in a file: no token of these holds it."""
+    return Path(os.environ["SOFTHSM2_CONF"]).with_name("root.pem")
+
+
+@pytest.mark.parametrize("name", ["Seal", "Curve"])
+def test_a_key_in_a_token_seals(token, name):
+    sealer = load_token_sealer(replace(token, token=name), root())
+    assert (sealer.subject, len(sealer.chain_der)) == ("CN=Seal letters", 1)
+    assert sealer.problem(AT) is None
+    facts = {
+        "subject": sealer.subject,
+        "fingerprint": sealer.fingerprint,
+        "self_made": False,
+        "timestamped": False,
+    }
+    data = seal_pdf(stand_in_pdf(*projection_of(seal=facts)), sealer, reason="x", at=AT)
+    verdict = verify_bytes(
+        data, certificate_pem=sealer.pem(), log_vkey=None, proof_text=None, render=stand_in_pdf
+    )
+    steps = {step.name: step.outcome for step in verdict.steps}
+    assert [
+        steps[name] for name in (StepName.signature, StepName.coverage, StepName.docmdp, StepName.record)
+    ] == [Outcome.passed] * 4, [str(step.sentence) for step in verdict.steps]
+
+
+def test_the_key_cannot_be_taken_out(token):
+    with pkcs11_signer._opened(token) as (_session, key):
+        assert key[Attribute.SENSITIVE]
+        assert not key[Attribute.EXTRACTABLE]
+        with pytest.raises(pkcs11.AttributeSensitive):
+            key[Attribute.PRIVATE_EXPONENT]
+
+
+@pytest.mark.parametrize(
+    ("changes", "said"),
+    [
+        ({"module": "/nowhere.so"}, "/nowhere.so, is no PKCS#11 module"),
+        ({"module": "/etc/passwd"}, "is no PKCS#11 module that can be loaded"),
+        ({"token": "Seals"}, "no token “Seals” .* There are: .*“Seal”"),
+        ({"token": ""}, "several tokens: .*RENSHO_SEAL_TOKEN"),
+        ({"token": "Empty"}, "holds no private key[.]"),
+        ({"key": "Letters"}, "no private key “Letters” .* It holds: “letters”"),
+        ({"token": "Several"}, "several private keys: .*“(old|new)”.*RENSHO_SEAL_KEY"),
+        ({"token": "Bare"}, "no certificate for the key"),
+    ],
+)
+def test_what_is_wrong_is_said(token, changes, said):
+    with pytest.raises(BadSealKey, match=said):
+        load_token_sealer(replace(token, **changes))
+
+
+def test_one_of_several_keys_is_chosen_by_its_name(token):
+    assert load_token_sealer(replace(token, token="Several", key="new")).subject == "CN=Seal new"
+
+
+def test_a_wrong_pin_is_tried_once(token, monkeypatch):
+    """A token locks itself after a few; readiness pages would ask it again and again."""
+    wrong = replace(token, pin="0000")
+    with pytest.raises(BadSealKey, match="refuses the PIN in RENSHO_SEAL_PASSPHRASE"):
+        load_token_sealer(wrong)
+    monkeypatch.setattr(pkcs11_signer, "_chosen", lambda _token: pytest.fail("asked again"))
+    with pytest.raises(BadSealKey, match="refuses the PIN"):
+        load_token_sealer(wrong)
+
+
+def test_a_house_opens_with_a_token_and_notices_that_it_is_gone(token, tmp_path, monkeypatch):
+    house = open_test_house(
+        tmp_path / "house", seal_module=token.module, seal_token="Curve", seal_passphrase=PIN
+    )
+    assert not house.seal_facts()["self_made"]
+    assert house.sealer.problem(AT) is None
+    real = pkcs11_signer.pkcs11.lib(str(token.module))
+    monkeypatch.setattr(pkcs11_signer.pkcs11, "lib", lambda _path: Unplugged(real))
+    assert "no token" in str(house.sealer.problem(AT))
+
+
+class Unplugged:
+    def __init__(self, library):
+        self.library = library
+
+    def get_slots(self, token_present):
+        return [
+            slot
+            for slot in self.library.get_slots(token_present=token_present)
+            if "Curve" not in str(slot.get_token())
+        ]

@@ -1,0 +1,89 @@
+"""The seal: what it adds, what it leaves alone, and what other software says of it."""
+
+import re
+import shutil
+import subprocess
+from datetime import UTC, datetime
+
+import pytest
+from cryptography import x509
+from pyhanko.sign.signers import SimpleSigner
+
+from portal.letters.seal.signer import BadSealKey, load_sealer, make_self_made_ca
+from tests.letters.seal_examples import (
+    AT,
+    sealed_letter,
+    sealer,
+    stand_in_pdf,
+)
+
+
+def test_the_letter_is_left_as_it_is():
+    data, projection, schedule, _ = sealed_letter()
+    pdf = stand_in_pdf(projection, schedule)
+    assert data.startswith(pdf)
+    update = data[len(pdf) :]
+    assert update.count(b"%%EOF") == 1
+    assert b"/Producer" not in update
+    assert b"/ModDate" not in update
+    assert b"/Info 9 0 R" in update  # the same as before
+
+
+def test_what_the_seal_says():
+    data, *_ = sealed_letter()
+    assert b"/M (D\\07220261121030405Z)" in data
+    assert b"/Reason (Issued)" in data
+    assert b"/SubFilter /ETSI.CAdES.detached" in data
+    assert re.search(rb"/TransformMethod /DocMDP.*?/P 1\b", data, re.DOTALL)
+    assert re.search(rb"/Rect \[ 0 0 0 0 \]", data)  # invisible
+    assert data.count(b"/ByteRange") == 1
+
+
+def test_a_self_made_certificate_says_so():
+    made = sealer()
+    assert made.self_made
+    assert made.subject == "CN=SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE,O=Fictional Creators Association"
+    assert re.fullmatch(r"sha256:[0-9a-f]{64}", made.fingerprint)
+    assert made.not_after > datetime(2036, 1, 1, tzinfo=UTC)
+    own, root = x509.load_pem_x509_certificates(made.pem().encode())
+    own.verify_directly_issued_by(root)
+    assert not own.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+    assert root.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
+
+
+def test_key_files(tmp_path):
+    path = make_self_made_ca(tmp_path / "keys", "架空協会" * 20, passphrase="open", at=AT)
+    assert path.stat().st_mode & 0o777 == 0o600
+    first = path.read_bytes()
+    assert make_self_made_ca(tmp_path / "keys", "Another", passphrase="open", at=AT).read_bytes() == first
+    assert load_sealer(path, "open").pem() == (tmp_path / "keys" / "seal.pem").read_text()
+    with pytest.raises(BadSealKey):
+        load_sealer(path, "wrong")
+    path.write_bytes(b"nonsense")
+    with pytest.raises(BadSealKey):
+        load_sealer(path, "open")
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(shutil.which("pdfsig") is None, reason="pdfsig is missing; apt install poppler-utils")
+def test_pdfsig_says_valid_and_total(tmp_path):
+    data, *_ = sealed_letter()
+    (tmp_path / "letter.pdf").write_bytes(data)
+    done = subprocess.run(
+        ["pdfsig", tmp_path / "letter.pdf"],
+        capture_output=True,
+        text=True,
+        check=False,
+        env={"HOME": str(tmp_path)},
+    )
+    assert "Signature is Valid" in done.stdout
+    assert "Total document signed" in done.stdout
+    assert "Signature #2" not in done.stdout
+
+
+def test_the_open_key_signs_as_pyhanko_does_and_is_not_read_again(monkeypatch):
+    own = sealer().signer
+    assert own.sign_raw(b"letter", "sha384") == SimpleSigner.sign_raw(own, b"letter", "sha384")
+    expected = SimpleSigner.sign_raw(own, b"letter", "sha256")
+    monkeypatch.delattr(SimpleSigner, "sign_raw")
+    assert own.sign_raw(b"letter", "sha256") == expected

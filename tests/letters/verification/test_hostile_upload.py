@@ -1,0 +1,104 @@
+"""Files made to take time and memory: checking them ends soon, takes little, and holds up nobody meanwhile.
+
+With ``RENSHO_SOAK=yes`` under the limits of every day, and the figures are printed (``-s``).
+"""
+
+import json
+import subprocess
+import sys
+import zlib
+
+import pytest
+
+from portal.config import ROOT
+from portal.core.digest import canonical, digest_bytes
+from portal.letters.record.schedule import COLUMNS
+from portal.letters.seal.signer import seal_pdf
+from tests.letters.seal_examples import AT, projection_of, sealer, stand_in_pdf
+from tests.support.tiers import SOAK
+
+LIMITS = {} if SOAK else {"seconds": 4, "megabytes": 300}
+PAGES = 2_000
+MEASURE = """
+import json, resource, sys, time
+from pathlib import Path
+from portal.letters.verification.verifier import as_json, verify_in_subprocess
+begun, own = time.monotonic(), time.process_time()
+verdict = verify_in_subprocess(
+    Path(sys.argv[1]), certificate_pem=Path(sys.argv[2]).read_text(), log_vkey=None, proof_text=None,
+    **json.loads(sys.argv[3]))
+used = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(json.dumps({
+    "genuine": verdict.genuine, "said": [str(step.sentence) for step in verdict.steps],
+    "own": time.process_time() - own, "waited": time.monotonic() - begun, "processor": used.ru_utime + used.ru_stime, "megabytes": used.ru_maxrss / 1024,
+}))
+"""
+
+
+def deep():
+    """2,000 pages, each a level below the one before, each with the same stream, which unpacks to 1 GB."""
+    zeros = zlib.compressobj(9, zlib.DEFLATED, -15)
+    block = zeros.compress(bytes(1 << 24)) + zeros.flush(zlib.Z_FULL_FLUSH)  # the same for the next 16 MB
+    check = ((1 << 30) % 65_521 << 16) + 1  # Adler-32 of so many zeros
+    packed = zlib.compress(b"\x78\xda" + 64 * block + b"\x03\x00" + check.to_bytes(4, "big"), 9)
+    objects = [
+        b"<< /Type /Catalog /Pages 4 0 R /Names << /EmbeddedFiles << /Names [(record.public.json) 3 0 R (schedule.public.csv) 3 0 R] >> >> >>"
+    ]
+    objects.append(
+        b"<< /Filter [/FlateDecode /FlateDecode] /Length %d >>\nstream\n%s\nendstream" % (len(packed), packed)
+    )
+    objects.append(b"<< /Type /Filespec /F (x) /EF << /F 2 0 R >> >>")
+    for level in range(PAGES):
+        number = 4 + 2 * level
+        objects.append(
+            b"<< /Type /Pages /Count %d /Kids [%d 0 R %d 0 R] >>" % (PAGES - level, number + 1, number + 2)
+        )
+        objects.append(b"<< /Type /Page /Parent %d 0 R /MediaBox [0 0 9 9] /Contents 2 0 R >>" % number)
+    objects.append(b"<< /Type /Page /MediaBox [0 0 9 9] /Contents 2 0 R >>")
+    out, places = bytearray(b"%PDF-1.7\n"), []
+    for number, one in enumerate(objects, start=1):
+        places.append(len(out))
+        out += b"%d 0 obj\n%s\nendobj\n" % (number, one)
+    start = len(out)
+    out += b"xref\n0 %d\n0000000000 65535 f \n" % (len(objects) + 1) + b"".join(
+        b"%010d 00000 n \n" % one for one in places
+    )
+    out += b"trailer\n<< /Size %d /Root 1 0 R >>\nstartxref\n%d\n%%%%EOF\n" % (len(objects) + 1, start)
+    return bytes(out)
+
+
+def laborious():
+    """Signed, and its record is in order: only making the letter again, of 600,000 works, shows that it is none."""
+    rows = 600_000 if SOAK else 120_000
+    line = b",Somebody Inc.,,Title,,Title,film,2020,\r\n"
+    schedule = (
+        ",".join(COLUMNS).encode() + b"\r\n" + b"".join(b"%d%s" % (n, line) for n in range(1, rows + 1))
+    )
+    projection, _ = projection_of()
+    projection["schedule"] |= {"digest": digest_bytes(schedule), "rows": rows, "works": rows}
+    assert json.loads(canonical(projection))
+    return seal_pdf(stand_in_pdf(projection, schedule), sealer(), reason="x", at=AT)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("hostile")
+    for make in (deep, laborious):
+        (folder / make.__name__).write_bytes(make())
+    (folder / "seal.pem").write_text(sealer().pem())
+    return folder
+
+
+@pytest.mark.hostile("what reads strangers' files")
+@pytest.mark.asvs("5.2.1", "15.2.2")
+@pytest.mark.parametrize("name", ["deep", "laborious"])
+def test_it_takes_no_more_than_is_allowed(folder, name):
+    command = [sys.executable, "-c", MEASURE, folder / name, folder / "seal.pem", json.dumps(LIMITS)]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
+    found = json.loads(done.stdout)
+    print(name, (folder / name).stat().st_size, "bytes:", found)
+    assert not found["genuine"]
+    assert found["processor"] <= LIMITS.get("seconds", 20) + 2
+    assert found["waited"] <= LIMITS.get("seconds", 20) + 10
+    assert found["megabytes"] <= LIMITS.get("megabytes", 512)
+    assert found["own"] < 1  # whoever asked only waits, and answers others

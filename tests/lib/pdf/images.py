@@ -1,0 +1,71 @@
+"""What holds for every picture, whatever it shows."""
+
+from lxml import etree
+
+from portal.lib.charts.shapes import Box, Dot, Label, Line, box_of, overlap
+from portal.lib.charts.svg import svg
+
+SVG = "{http://www.w3.org/2000/svg}"
+ALLOWED = {
+    "class", "d", "x", "y", "width", "height", "cx", "cy", "r", "text-anchor", "font-size", "id", "viewBox", "role",
+    "aria-labelledby", "aria-describedby",
+}  # fmt: skip
+
+
+def parsed(picture, variant=""):
+    """The picture as an element, proofed: words for those who do not see it, no style or script in it."""
+    root = etree.fromstring(svg(picture, variant))
+    title, description = root.find(f"{SVG}title"), root.find(f"{SVG}desc")
+    assert (title.text or "", description.text or "") == (picture.said.title, picture.said.description)
+    assert root.get("role") == "img"
+    assert root.get("aria-labelledby") == title.get("id")
+    assert root.get("aria-describedby") == description.get("id")
+    for element in root.iter():
+        assert set(element.attrib) <= ALLOWED
+        assert element.tag in {
+            f"{SVG}{tag}" for tag in ("svg", "title", "desc", "text", "rect", "circle", "path")
+        }
+    return root
+
+
+def sound(picture, *, may_meet=()):
+    """Nothing leaves the sheet, by the measure of the text too; no two labels meet (but of a look in *may_meet*)."""
+    parsed(picture)
+    edge = 0.51
+    for shape in picture.shapes:
+        for x, y in corners(shape):
+            assert -edge <= x <= picture.width + edge, shape
+            assert -edge <= y <= picture.height + edge, shape
+    labels = [one for one in picture.shapes if isinstance(one, Label) and one.look not in may_meet]
+    for number, one in enumerate(labels):
+        for other in labels[number + 1 :]:
+            assert not overlap(box_of(one), box_of(other)), (one, other)
+    return picture
+
+
+def corners(shape):
+    if isinstance(shape, Label):
+        left, top, right, bottom = box_of(shape)
+        return [(left, top), (right, bottom)]
+    if isinstance(shape, Box):
+        return [(shape.x, shape.y), (shape.x + shape.width, shape.y + shape.height)]
+    if isinstance(shape, Dot):
+        return [
+            (shape.x - shape.radius, shape.y - shape.radius),
+            (shape.x + shape.radius, shape.y + shape.radius),
+        ]
+    if isinstance(shape, Line):
+        return [point for part in shape.parts for point in part]
+    return []
+
+
+def of(picture, look):
+    return [shape for shape in picture.shapes if shape.look == look]
+
+
+def texts(picture, *looks):
+    return [
+        shape.text
+        for shape in picture.shapes
+        if isinstance(shape, Label) and (not looks or shape.look in looks)
+    ]

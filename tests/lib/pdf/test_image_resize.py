@@ -1,0 +1,61 @@
+"""Pictures that people give: upright, opaque, small enough, and with nothing but the picture in them."""
+
+import io
+
+import pytest
+from PIL import Image
+
+from portal.lib.pdf import image_resize
+from portal.lib.pdf.images import Unusable, described, read_image
+
+
+def picture(mode="RGB", size=(300, 200), kind="PNG", **options):
+    out = io.BytesIO()
+    Image.new(mode, size, options.pop("colour", "teal")).save(out, kind, **options)
+    return out.getvalue()
+
+
+@pytest.mark.parametrize("make", [image_resize.photograph, image_resize.drawing])
+@pytest.mark.parametrize(
+    ("mode", "kind"), [("RGB", "PNG"), ("L", "PNG"), ("P", "GIF"), ("CMYK", "JPEG"), ("RGBA", "WEBP")]
+)
+def test_every_kind_becomes_one_that_a_letter_can_print(make, mode, kind):
+    colour = 90 if mode in {"L", "P"} else "teal" if mode != "CMYK" else (90, 0, 20, 10)
+    data = make(picture(mode, kind=kind, colour=colour), (150, 150))
+    image = read_image(data)
+    assert (image.width, image.height) == (150, 100)
+    assert described(data)["drawn"] == image.digest
+
+
+def test_a_small_one_stays_as_small_as_it_is():
+    assert read_image(image_resize.drawing(picture(size=(40, 20)), (600, 600))).width == 40
+
+
+def test_what_was_transparent_is_white():
+    data = image_resize.drawing(picture("RGBA", colour=(0, 0, 0, 0)), (100, 100))
+    assert Image.open(io.BytesIO(data)).getpixel((5, 5)) == (255, 255, 255)
+
+
+def test_what_a_camera_wrote_is_gone_and_the_picture_upright():
+    notes = Image.Exif()
+    notes[0x0112] = 6  # lying on its side
+    notes[0x010E] = "taken at the home of a witness"
+    data = image_resize.photograph(picture(kind="JPEG", exif=notes), (300, 300))
+    assert b"witness" not in data
+    assert (read_image(data).width, read_image(data).height) == (200, 300)
+
+
+@pytest.mark.parametrize(
+    "data",
+    [b"", b"%PDF-1.7", b"<svg/>", picture()[:60], picture(kind="TIFF"), picture(kind="BMP")],
+    ids=["nothing", "PDF", "SVG", "cut off", "TIFF", "BMP"],
+)
+def test_what_is_no_picture_is_refused(data):
+    with pytest.raises(Unusable):
+        image_resize.photograph(data, (100, 100))
+
+
+def test_a_picture_of_too_many_pixels_is_not_decoded(monkeypatch):
+    monkeypatch.setattr(image_resize, "MOST_PIXELS", 300 * 200 - 1)
+    with pytest.raises(Unusable, match="too many pixels"):
+        image_resize.photograph(picture(), (100, 100))

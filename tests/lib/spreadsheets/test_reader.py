@@ -1,0 +1,119 @@
+"""One door to every kind of table: the cells come out as they went in, whatever they went in by."""
+
+import csv
+import io
+import zipfile
+from xml.sax.saxutils import escape
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from portal.lib.spreadsheets.csv_reader import decode
+from portal.lib.spreadsheets.reader import How, open_table
+from portal.lib.spreadsheets.sandbox.protocol import BLOCK, choose
+from portal.lib.spreadsheets.sandbox.safe_zip import Refused, archive_of, parts_of
+from portal.lib.spreadsheets.sandbox.sheet_bounds import Extent
+from tests.works.workbooks import by_hand, cell, ods, ods_sheet, rows, sheet, workbook
+
+TEXT = st.text(st.characters(blacklist_categories=["C", "Z"]), min_size=1, max_size=9)
+CELL = TEXT | st.just("") | st.builds("{} {}".format, TEXT, TEXT)
+TABLE = st.integers(1, 5).flatmap(
+    lambda width: st.lists(st.lists(CELL, min_size=width, max_size=width), min_size=1, max_size=6)
+)
+
+
+def cells(table):
+    return [list(row) for row in table.grid.rows(0, len(table.grid.lines))]
+
+
+def filled(given_rows):
+    """The rows with content, as wide as the widest of them."""
+    found = [row for row in given_rows if any(row)]
+    width = max((n + 1 for row in found for n, text in enumerate(row) if text), default=0)
+    return [row[:width] for row in found]
+
+
+@given(TABLE.filter(filled))
+def test_text_comes_out_as_it_went_in(given_rows):
+    out = io.StringIO(newline="")
+    csv.writer(out, quoting=csv.QUOTE_ALL).writerows(given_rows)
+    table = open_table(out.getvalue().encode("utf-8-sig"), How(separator=","), max_rows=9)
+    assert [row[: len(filled(given_rows)[0])] for row in cells(table)] == filled(given_rows)
+    assert list(table.grid.lines) == [n for n, row in enumerate(given_rows, start=1) if any(row)]
+
+
+@settings(max_examples=12)
+@given(TABLE.filter(filled))
+def test_workbooks_give_the_same_whatever_program_wrote_them(given_rows):
+    escaped = [[escape(text) for text in row] for row in given_rows]
+    for data in (by_hand(rows(*escaped)), ods(ods_sheet(*escaped))):
+        table = open_table(data, max_rows=9)
+        assert [row[: len(filled(given_rows)[0])] for row in cells(table)] == filled(given_rows)
+        assert list(table.grid.lines) == [n for n, row in enumerate(given_rows, start=1) if any(row)]
+
+
+@given(st.text(st.characters(blacklist_categories=["C"]), max_size=80))
+def test_decoding_utf8_gives_the_same_back(text):
+    assert decode(text.encode()) == (text, "utf-8")
+
+
+def test_a_merged_cell_reaches_over_the_blocks_in_which_rows_are_handed_over():
+    body = rows(*[[f"t{n}", ""] for n in range(BLOCK + 20)]).replace(
+        f'<c r="B{BLOCK - 9}" t="inlineStr"><is><t></t></is></c>', cell(f"B{BLOCK - 9}", "tv")
+    )
+    merged = f'<mergeCells><mergeCell ref="B{BLOCK - 9}:B{BLOCK + 10}"/></mergeCells></worksheet>'
+    table = open_table(by_hand(sheet_xml=sheet(body).replace("</worksheet>", merged)), max_rows=9_999)
+    assert table.grid.columns[0] == [f"t{n}" for n in range(BLOCK + 20)]
+    assert [
+        n for n, text in zip(table.grid.lines, table.grid.columns[1], strict=True) if text == "tv"
+    ] == list(range(BLOCK - 9, BLOCK + 11))
+
+
+def test_a_sheet_that_spells_the_separator_of_the_answer_cannot_move_cells():
+    body = '<row r="1"><c r="A1" t="str"><v>a_x0000_b</v></c></row><row r="2"><c r="A2" t="str"><v>c</v></c></row>'
+    assert cells(open_table(by_hand(body), max_rows=9)) == [["a\ufffdb"], ["c"]]
+
+
+@pytest.mark.parametrize(
+    ("widths", "chosen"), [([1, 2, 5], 2), ([1, 2, 2], 1), ([1, 1], 0), ([3, 9], 0), ([2, 1], 0)]
+)
+def test_the_sheet_that_looks_like_a_table_is_read(widths, chosen):
+    assert choose([(str(n), width) for n, width in enumerate(widths)], "") == chosen
+
+
+def test_sheets_are_named_in_their_order():
+    data = workbook([["a"]], [["Title", "Year"], ["A", 1]], [], [["x", "y", "z"]], hidden=(3,))
+    table = open_table(data, max_rows=9)
+    assert (table.how.sheet, table.sheets) == ("Sheet2", ("Sheet1", "Sheet2"))
+
+
+@given(st.lists(st.tuples(st.integers(1, 99_999), st.integers(1, 256)), min_size=1, max_size=20))
+def test_both_ways_of_looking_see_the_same(places):
+    text = b"".join(b'<c r="%s%d"><v>1</v></c>' % (_letters(column).encode(), row) for row, column in places)
+    quick, closely = Extent(), Extent(closely=True)
+    for extent in (quick, closely):
+        extent.look(text)
+        assert (extent.rows, extent.columns) == (max(r for r, _ in places), max(c for _, c in places))
+        assert (extent.cells, extent.counted) == (len(places), False)
+
+
+def _letters(number):
+    return (_letters((number - 1) // 26) if number > 26 else "") + chr(65 + (number - 1) % 26)
+
+
+def test_an_archive_written_anew_is_one():
+    parts = parts_of(by_hand())
+    with zipfile.ZipFile(io.BytesIO(archive_of(parts))) as archive:
+        assert archive.testzip() is None
+        assert sorted(archive.namelist()) == sorted(parts)
+
+
+def test_a_part_larger_than_it_says_is_noticed_before_it_is_large():
+    parts = parts_of(by_hand("<row/>" * 100_000))
+    part = parts["xl/worksheets/sheet1.xml"]
+    lying = type(part)(part.method, 1_000, part.crc, part.packed)
+    seen = []
+    with pytest.raises(Refused):
+        seen.extend(map(len, lying.pieces()))
+    assert sum(seen) <= 1_000

@@ -1,0 +1,60 @@
+"""An S3-compatible store of the test's own: MinIO as a process on loopback, in a temporary folder."""
+
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from urllib.request import urlopen
+
+from portal.lib.storage.s3 import Bucket, open_bucket
+from tests.support.programs import tool
+from tests.support.servers import free_port
+
+KEY, SECRET, BUCKET = "portal", "a secret of the tests", "rensho"
+
+
+@contextmanager
+def running() -> Iterator[str]:
+    """The address of an empty bucket; the server ends with the block."""
+    program = tool("minio")
+    with tempfile.TemporaryDirectory(prefix="rensho-s3-", ignore_cleanup_errors=True) as name:
+        folder, port = Path(name), free_port()
+        (folder / "data" / BUCKET).mkdir(parents=True)  # a folder there is a bucket
+        # The network of a test is this machine: no look for newer versions, no call home.
+        env = {
+            **os.environ, "HOME": name, "MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET,
+            "MINIO_BROWSER": "off", "MINIO_UPDATE": "off",
+        }  # fmt: skip
+        command = [program, "server", "--address", f"127.0.0.1:{port}", str(folder / "data")]
+        with (folder / "log").open("wb") as log:
+            process = subprocess.Popen(command, stdout=log, stderr=log, cwd=folder, env=env)
+        try:
+            _wait_for(port, folder / "log", process)
+            yield f"http://127.0.0.1:{port}/{BUCKET}"
+        finally:
+            process.kill()
+            process.wait(30)
+
+
+def _wait_for(port: int, log: Path, process: subprocess.Popen[bytes]) -> None:
+    for _ in range(400):
+        assert process.poll() is None, log.read_text()[-3000:]
+        try:
+            with urlopen(f"http://127.0.0.1:{port}/minio/health/ready", timeout=2):
+                return
+        except OSError:
+            time.sleep(0.05)
+    raise AssertionError(log.read_text()[-3000:])
+
+
+def settings(at: str) -> dict[str, str]:
+    """What `Settings` has to be given for this bucket."""
+    return {"files_at": at, "files_key": KEY, "files_secret": SECRET}
+
+
+def bucket_at(address: str, *, secret: str = SECRET) -> Bucket:
+    endpoint, _, name = address.rpartition("/")
+    return open_bucket(endpoint, name, region="us-east-1", key=KEY, secret=secret)

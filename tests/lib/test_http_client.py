@@ -1,0 +1,168 @@
+"""Calls to other servers: never into the portal's own network, never for long, never for much."""
+
+import socket
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.client import HTTPException
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from portal.core.errors import Invalid
+from portal.lib import http_client
+from portal.lib.http_client import Reach
+
+HERE = Reach(loopback=True)
+
+
+@pytest.mark.parametrize(
+    "address",
+    [
+        "127.0.0.1", "127.9.9.9", "10.0.0.1", "172.16.0.1", "192.168.1.1", "169.254.169.254", "0.0.0.0", "100.64.0.1",
+        "224.0.0.1", "255.255.255.255", "192.0.2.1", "198.18.0.1", "::1", "::", "fe80::1", "fc00::1", "ff02::1",
+        "::ffff:127.0.0.1", "::ffff:10.0.0.1", "2002:7f00:1::", "64:ff9b::7f00:1", "64:ff9b::a9fe:a9fe", "2001:db8::1",
+    ],
+)  # fmt: skip
+@pytest.mark.asvs("1.3.6")
+def test_addresses_that_are_not_public(address: str) -> None:
+    assert not http_client.is_public(address)
+
+
+@pytest.mark.parametrize(
+    "address", ["1.1.1.1", "93.184.216.34", "2606:4700::1111", "::ffff:1.1.1.1", "64:ff9b::101:101"]
+)
+def test_addresses_that_are_public(address: str) -> None:
+    assert http_client.is_public(address)
+
+
+@given(
+    st.ip_addresses(v=4, network="10.0.0.0/8")
+    | st.ip_addresses(v=4, network="127.0.0.0/8")
+    | st.ip_addresses(v=4, network="192.168.0.0/16")
+)
+def test_private_addresses_in_every_writing(address) -> None:
+    assert not http_client.is_public(str(address))
+    assert not http_client.is_public(f"::ffff:{address}")
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "", "hooks.example", "http://hooks.example/", "ftp://hooks.example/", "file:///etc/passwd", "https://", "https:///x",
+        "https://user@hooks.example/", "https://user:pw@hooks.example/", "javascript:alert(1)", "https://[::1", "https://h.example:99999/",
+        "http://127.0.0.1/", "https://h.example/" + "x" * 2_000,
+    ],
+)  # fmt: skip
+@pytest.mark.asvs("1.3.6")
+def test_addresses_that_are_not_taken(url: str) -> None:
+    with pytest.raises(Invalid):
+        http_client.checked_url(url)
+
+
+def resolves_to(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
+    """Every name leads to these addresses, and no connection comes about; where one was tried."""
+    tried: list[tuple[str, int]] = []
+
+    def lookup(host, port, **_):
+        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port)) for address in addresses]
+
+    def connect(address, timeout):
+        tried.append(address)
+        raise ConnectionRefusedError("tests reach no network")
+
+    monkeypatch.setattr(http_client.socket, "getaddrinfo", lookup)
+    monkeypatch.setattr(http_client.socket, "create_connection", connect)
+    return tried
+
+
+def called(url: str, **more) -> http_client.Answer:
+    return http_client.call("GET", url, headers={}, **{"seconds": 5.0, "most_bytes": 1_000, **more})
+
+
+@pytest.mark.asvs("1.3.6")
+def test_one_private_address_among_public_ones_is_enough(monkeypatch) -> None:
+    tried = resolves_to(monkeypatch, "1.1.1.1", "169.254.169.254")
+    with pytest.raises(OSError, match="not public"):
+        called("https://login.example/x")
+    assert tried == []
+
+
+@pytest.mark.asvs("1.3.6", "12.3.2")
+def test_the_connection_goes_to_the_address_that_was_checked(monkeypatch) -> None:
+    tried = resolves_to(monkeypatch, "1.1.1.1")
+    with pytest.raises(ConnectionRefusedError):
+        called("https://login.example:8443/x")
+    assert tried == [("1.1.1.1", 8443)]
+
+
+@pytest.mark.parametrize(
+    ("address", "reach", "allowed"),
+    [
+        ("10.1.2.3", Reach(private=True), True), ("fd00::1", Reach(private=True), True),
+        ("192.168.1.1", Reach(private=True), True), ("10.1.2.3", HERE, False), ("127.0.0.1", HERE, True),
+        ("127.0.0.1", Reach(private=True), False), ("169.254.169.254", Reach(True, True), False),
+        ("fe80::1", Reach(True, True), False), ("::ffff:169.254.169.254", Reach(True, True), False),
+        ("100.64.0.1", Reach(True, True), False), ("0.0.0.0", Reach(True, True), False), ("1.1.1.1", Reach(), True),
+    ],
+)  # fmt: skip
+def test_reach(address: str, reach: Reach, allowed: bool) -> None:
+    assert http_client.is_allowed(address, reach) is allowed
+
+
+@contextmanager
+def serving(*pieces: bytes, pause: float = 0.0) -> Iterator[str]:
+    """A server on loopback that answers one request with *pieces*, a pause before each."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+
+        def answer() -> None:
+            connection, _ = server.accept()
+            with connection:
+                connection.recv(65_536)
+                try:
+                    for piece in pieces:
+                        connection.sendall(piece)
+                        time.sleep(pause)
+                except OSError:
+                    pass
+
+        thread = threading.Thread(target=answer, daemon=True)
+        thread.start()
+        yield f"http://127.0.0.1:{server.getsockname()[1]}/"
+        thread.join(5)
+
+
+HEAD = b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
+
+
+def test_an_answer() -> None:
+    with serving(HEAD, b"four") as url:
+        assert called(url, reach=HERE, most_bytes=4) == http_client.Answer(200, b"four")
+
+
+def test_too_much() -> None:
+    with serving(HEAD, b"fives") as url, pytest.raises(http_client.TooLarge):
+        called(url, reach=HERE, most_bytes=4)
+
+
+@pytest.mark.parametrize("pieces", [[HEAD, *[b"x"] * 100], [b"H", *[b"T"] * 100], [HEAD[:-2], *[b"X"] * 100]])
+def test_a_byte_at_a_time_is_too_slow(pieces: list[bytes]) -> None:
+    began = time.monotonic()
+    with serving(*pieces, pause=0.05) as url, pytest.raises(TimeoutError):
+        called(url, reach=HERE, seconds=0.4)
+    assert time.monotonic() - began < 3
+
+
+@pytest.mark.asvs("15.3.2")
+def test_a_redirect_is_an_answer() -> None:
+    with serving(
+        b"HTTP/1.1 302 Found\r\nLocation: http://169.254.169.254/\r\nContent-Length: 0\r\n\r\n"
+    ) as url:
+        assert called(url, reach=HERE).status == 302
+
+
+def test_no_http() -> None:
+    with serving(b"SSH-2.0-x\r\n") as url, pytest.raises((HTTPException, OSError)):
+        called(url, reach=HERE)

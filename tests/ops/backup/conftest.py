@@ -1,0 +1,71 @@
+"""A small installation whose letter is out, and empty ones to put its backup into."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from portal import app, db
+from portal.core.actor import new_id
+from portal.evidence import service as evidence
+from portal.letters.installation import House, open_house
+from portal.letters.issuance import service as issuance
+from portal.notifications import delivery, mailer
+from tests.letters.world import _settings, open_test_house
+from tests.signoffs.conftest import stage_of
+
+__all__ = ["stage_of"]
+
+
+@pytest.fixture(autouse=True)
+def quick_passphrases(monkeypatch) -> None:
+    monkeypatch.setattr("portal.ops.backup.key_encryption.COST", 1 << 4)
+
+
+def stamp(database: db.Database) -> None:
+    """Have the tables, which tests copy from a template, say of which migration they are."""
+    with database.write.begin() as connection:
+        connection.exec_driver_sql("CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)")
+        connection.exec_driver_sql(f"INSERT INTO alembic_version VALUES ('{db.migrating._head()}')")
+
+
+@pytest.fixture
+def house(tmp_path) -> House:
+    made = open_test_house(tmp_path / "house")
+    mailer.configure(delivery.mailer_for(made.settings))
+    return made
+
+
+def issue(stage, house: House) -> None:
+    """A letter with its number, sealed and logged; the round is open and everybody may still answer."""
+    for exhibit in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
+        house.files.put(str(exhibit.number).encode())  # as the stage has described it
+    stage.carry()
+    stage.countersign()
+    db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
+    worker = app.make_worker(house)
+    worker._schedule = ()
+    while worker.run_once(stage.staff.at):
+        pass
+
+
+@pytest.fixture
+def empty(request, tmp_path) -> Iterator[Callable[[str], House]]:
+    """Makes an installation without anything, on ``sqlite`` or ``postgres``, and has it in use."""
+    made: list[db.Database] = []
+
+    def make(kind: str) -> House:
+        folder: Path = tmp_path / new_id()
+        url = f"sqlite:///{folder / 'rensho.db'}"
+        if kind == "postgres":
+            name = "r" + new_id()
+            request.getfixturevalue("postgres_admin").exec_driver_sql(f"CREATE DATABASE {name}")
+            url = request.getfixturevalue("postgres_cluster") % name
+        folder.mkdir()
+        made.append(db.Database(url))
+        db.use(made[-1])
+        return open_house(_settings(folder))
+
+    yield make
+    for one in made:
+        one.dispose()

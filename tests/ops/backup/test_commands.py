@@ -1,0 +1,32 @@
+"""``portal backup`` and ``portal restore`` as an operator types them, from one folder into another."""
+
+from dataclasses import replace
+
+from portal import db
+from portal.app import create_app
+from portal.config import from_environment
+
+
+def run(data, *arguments: str):
+    app = create_app(from_environment({"RENSHO_DATA": str(data)}))
+    try:
+        return app.test_cli_runner().invoke(args=["portal", *arguments])
+    finally:
+        db.current().dispose()
+        db.use(None)
+
+
+def test_from_one_folder_into_another(tmp_path):
+    passphrase, file = tmp_path / "passphrase", tmp_path / "portal.ops.backup"
+    passphrase.write_text("three words and some more\n")
+    old, new = tmp_path / "old", tmp_path / "new"
+    assert run(old, "init", "--admin", "officer@alliance.example", "--name", "水城 彩").exit_code == 0
+    written = run(old, "backup", str(file), "--keys", str(passphrase))
+    assert written.exit_code == 0, written.output
+    done = run(new, "restore", str(file), "--keys", str(passphrase))
+    assert done.exit_code == 0, done.output
+    assert "Everything is as it was on" in done.output
+    assert "If the old portal has signed its log since" in done.output  # nothing here can tell
+    one, other = (from_environment({"RENSHO_DATA": str(folder)}) for folder in (old, new))
+    assert replace(other, data_dir=one.data_dir, database_url=one.database_url) == one  # the secret, too
+    assert "BAD" not in run(new, "doctor").output  # it starts, and its log is its own

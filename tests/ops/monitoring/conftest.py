@@ -1,0 +1,25 @@
+"""An installation whose database is at the newest migration, on either kind."""
+
+import pytest
+
+from portal import db
+from portal.letters.installation import House
+from tests.letters.world import open_test_house
+
+
+def set_migration(database: db.Database, number: str | None) -> None:
+    """Have the database say that this is its newest migration."""
+    with database.write.begin() as connection:
+        connection.exec_driver_sql("CREATE TABLE IF NOT EXISTS alembic_version (version_num VARCHAR(32))")
+        connection.exec_driver_sql("DELETE FROM alembic_version")
+        if number:
+            connection.exec_driver_sql(f"INSERT INTO alembic_version VALUES ('{number}')")
+    if database.is_sqlite:
+        with database.write.connect() as connection:
+            connection.exec_driver_sql("COMMIT")
+
+
+@pytest.fixture
+def house(database, tmp_path) -> House:
+    set_migration(database, db.migrating._head())
+    return open_test_house(tmp_path / "house")

@@ -1,0 +1,290 @@
+"""No word that carries meaning passes as a slip of the pen: by tables, and anywhere in the example letters."""
+
+import re
+import unicodedata
+from collections import Counter
+from dataclasses import replace
+from datetime import date
+
+import pytest
+from hypothesis import assume, given
+from hypothesis import strategies as st
+
+from portal.drafting.composition.brief import read_toml
+from portal.drafting.composition.composer import compose
+from portal.drafting.text.document import Block, BlockKind, Document, Section
+from portal.drafting.wizard import examples
+from portal.signoffs.corrections.classifier import Carries, findings, slips
+
+DAY = date(2026, 11, 20)
+ASSOCIATION = {"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"}
+NAMES = ("Example Motion Labs", "株式会社架空動画", "Fable Video", "Fable Video 2", *ASSOCIATION.values())
+LETTERS = [
+    compose(read_toml(examples.example(name, DAY).encode()), ASSOCIATION, on=DAY).document
+    for name in ("brief.toml", "eu.toml", "uk.toml", "us.toml")
+]
+
+
+def letter(en="A letter.", ja="書簡。", kind=BlockKind.paragraph, number=None, deadline=None):
+    """A letter of one passage in each language."""
+    return Document(
+        ("en", "ja"),
+        "en",
+        {"en": "Request", "ja": "件名"},
+        {
+            code: (Section("facts", code, (Block("p1", kind, text, number, deadline),)),)
+            for code, text in (("en", en), ("ja", ja))
+        },
+    )
+
+
+def found(language, old, new, **kw):
+    """What is found in the change of one passage: ``!`` behind what refuses it."""
+    result = findings(letter(**{language: old}, **kw), letter(**{language: new}, **kw), NAMES)
+    return [f"{one.carries}{'!' if one.refused else ''}" for one in result]
+
+
+@pytest.mark.parametrize(
+    ("language", "old", "new"),
+    [
+        (
+            "en",
+            "The members recieve it, and receive it again.",
+            "The members receive it, and receive it again.",
+        ),
+        ("en", "The members receive it", "The members, receive it."),
+        ("en", "of the the works", "of the works"),
+        ("en", "We can not accept this.", "We cannot accept this."),
+        ("en", "an copy", "a copy"),
+        ("en", "the letter is sent", "The letter is sent"),
+        ("en", "“works” – all", '"works" - all'),
+        ("en", "the *works* listed", "the works listed"),
+        ("ja", "審査を行なう。", "審査を行う。"),
+        ("ja", "申込みを受ける", "申し込みを受ける"),
+        ("ja", "著作物をを利用する", "著作物を利用する"),
+        ("ja", "ＡＩ，および", "AI、及び"),
+        ("ja", "すべての著作物", "全ての著作物"),
+        ("ja", "シュミレーション", "シミュレーション"),
+        ("ja", "差し止めを「求める」", "差し止めを求める"),
+    ],
+)
+def test_slips_pass_in_silence(language, old, new):
+    assert found(language, old, new) == []
+    assert slips(letter(**{language: old}), letter(**{language: new})) == 1
+
+
+@pytest.mark.parametrize(
+    ("language", "old", "new", "expected"),
+    [
+        ("en", "We agree to this.", "We do not agree to this.", "negation!"),
+        ("en", "We do not agree.", "We do now agree.", "negation!"),
+        ("en", "with permission", "without permission", "negation!"),
+        ("en", "a lawful use", "an unlawful use", "negation!"),
+        ("en", "It isn't so.", "It is so.", "negation!"),
+        ("en", "they do nott agree", "they do not agree", "negation!"),  # or was it "now"?
+        ("en", "not able", "notable", "negation!"),
+        ("en", "You must stop.", "You may stop.", "force!"),
+        ("en", "all works", "works", "force!"),
+        ("en", "works and films", "works or films", "force!"),
+        ("en", "stop it immediately", "stop it", "force!"),
+        ("en", "within 14 days", "within 41 days", "figure!"),
+        ("en", "within two weeks", "within ten weeks", "figure!"),
+        ("en", "of 1.5 million", "of 15 million", "figure!"),
+        ("en", "Article 30-4", "Article 30-5", "figure!"),
+        ("en", "on 18 December 2026", "on 18 November 2026", "figure!"),
+        ("en", "the makers of Fable Video", "the makers of Table Video", "name"),
+        ("en", "to Example Motion Labs", "to Example Notion Labs", "name"),
+        ("en", "the Copyright Act", "the Patent Act", "name"),
+        ("en", "the work is ours", "the works is ours", "wording"),
+        ("en", "in a model", "in a mode", "wording"),
+        ("en", "it is a part", "it is apart", "wording"),
+        ("ja", "利用する。", "利用しない。", "negation!"),
+        ("ja", "利用し、保存する。", "利用せず、保存する。", "negation!"),
+        ("ja", "当該の利用", "無断の利用", "negation!"),
+        ("ja", "承諾なく利用する", "承諾し利用する", "negation!"),
+        ("ja", "回答しなければならない", "回答することができる", "negation!"),
+        ("ja", "直ちに停止する", "停止する", "force!"),
+        ("ja", "会員のみ", "会員", "force!"),
+        ("ja", "令和8年", "令和9年", "figure!"),
+        ("ja", "三十日以内", "二十日以内", "figure!"),
+        ("ja", "1.5倍", "15倍", "figure!"),
+        ("ja", "株式会社架空動画", "株式会社仮空動画", "name"),
+        ("ja", "損害の補償", "損害の保証", "wording"),
+    ],
+)  # fmt: skip
+def test_what_carries_meaning_does_not(language, old, new, expected):
+    assert expected in found(language, old, new)
+    assert findings(letter(**{language: new}), letter(**{language: old}), NAMES), "nor the way back"
+
+
+@pytest.mark.parametrize(
+    ("language", "old", "new"),
+    [
+        ("en", "No, licences are granted.", "No licences are granted."),
+        ("en", "Do it; not later.", "Do it not; later."),
+        ("en", "Do it. Not later.", "Do it not. Later."),
+        ("en", "They may not recieve, it seems.", "They may not, receive it seems."),
+        ("en", "The works, which are licensed, may be used.", "The works which are licensed may be used."),
+        ("en", "They are not “licensed”.", "They are not licensed."),
+        ("ja", "許諾なく、使用した作品を", "許諾なく使用した作品を、"),
+        ("ja", "会員のみ、映画を利用する。", "会員のみ映画を、利用する。"),
+        ("ja", "作品を。必ず返す", "作品を必ず。返す"),
+    ],
+)
+def test_punctuation_that_can_turn_a_sentence_round_is_looked_at(language, old, new):
+    for one, other in ((old, new), (new, old)):
+        assert found(language, one, other) == ["marks"]
+        assert slips(letter(**{language: one}), letter(**{language: other})) == 0
+
+
+@pytest.mark.parametrize(
+    ("language", "old", "new"),
+    [
+        ("en", "Since then the films are shown.", "Since then, the films are shown."),
+        ("en", "We thank you, sirs. You may not reply.", "We thank you sirs. You may not reply."),
+        ("en", "You may not “reply” – ever.", 'You may not "reply" - ever.'),
+        ("en", "You may not see the the film, sirs.", "You may not see the film, sirs."),
+        ("ja", "先日、作品を見た。回答しない。", "先日作品を見た。回答しない。"),
+        ("ja", "回答しない，まだ．", "回答しない、まだ。"),
+    ],
+)
+def test_a_mere_comma_elsewhere_is_a_slip(language, old, new):
+    assert found(language, old, new) == []
+
+
+def test_what_a_finding_of_punctuation_shows_is_short_and_has_the_mark():
+    text = "We have seen it. " + "You may see this film again and again " * 9 + "but not now, sirs. Farewell."
+    (one,) = findings(letter(text), letter(text.replace("now,", "now")))
+    assert (one.before, one.after) == ("again but not now, sirs.", "again but not now sirs.")
+
+
+def test_another_word_does_not_hide_other_punctuation():
+    old, new = "A mode is shown. No, licences are granted.", "A model is shown. No licences are granted."
+    assert found("en", old, new) == ["wording", "marks"]
+
+
+def test_in_a_demand_even_a_comma_is_looked_at():
+    demand = {"kind": BlockKind.demand, "number": 1}
+    assert found("en", "That it stops, now.", "That it stops now.", **demand) == ["demand"]
+    assert found("en", "That it recieve it, receive it.", "That it receive it, receive it.", **demand) == [
+        "demand"
+    ]
+    assert found("en", "That it stops using works.", "That it stops selling works.", **demand) == ["demand!"]
+
+
+def test_a_heading_in_other_words_is_looked_at():
+    old = letter()
+    new = replace(old, subject={**old.subject, "en": "Notice"})
+    assert [(one.carries, one.refused, one.alone) for one in findings(old, new)] == [
+        (Carries.heading, False, True)
+    ]
+
+
+def test_structure_and_the_language_that_prevails_are_no_slips():
+    old = letter()
+    section = old.sections["en"][0]
+    more = {
+        code: (replace(section, blocks=(*section.blocks, Block("p2", BlockKind.paragraph, "More."))),)
+        for code in old.languages
+    }
+    for new in (
+        replace(old, prevails="ja"),
+        replace(old, sections=more),
+        letter(kind=BlockKind.demand, number=1),
+    ):
+        assert any(one.refused and one.carries is Carries.structure for one in findings(old, new))
+    dated = letter(kind=BlockKind.demand, number=1, deadline=date(2026, 12, 18))
+    assert any(one.refused for one in findings(dated, letter(kind=BlockKind.demand, number=1)))
+
+
+# --- anywhere in the example letters --------------------------------------------------------------
+
+PASSAGES = [
+    (document, language, section.id, block)
+    for document in LETTERS
+    for language in document.languages
+    for section in document.sections[language]
+    for block in section.blocks
+]
+
+
+def changed(document, language, section_id, block, text):
+    """The letter with other words in this block."""
+    sections = tuple(
+        replace(
+            one,
+            blocks=tuple(replace(b, text=text) if b.id == block.id else b for b in one.blocks),
+        )
+        if one.id == section_id
+        else one
+        for one in document.sections[language]
+    )
+    return replace(document, sections={**document.sections, language: sections})
+
+
+@given(st.sampled_from([one for one in PASSAGES if one[1] == "en"]), st.data())
+def test_a_negation_put_in_or_taken_out_anywhere_is_refused(passage, data):
+    document, language, section, block = passage
+    words = block.text.split(" ")
+    place = data.draw(st.integers(0, len(words)))
+    word = data.draw(st.sampled_from(["not", "no", "never", "without", "nor", "cannot", "unless"]))
+    assume(word not in ([*words, ""])[place] + (["", *words])[place])  # "not not" is a word typed twice
+    other = changed(document, language, section, block, " ".join([*words[:place], word, *words[place:]]))
+    for old, new in ((document, other), (other, document)):
+        assert any(one.refused for one in findings(old, new, NAMES))
+
+
+@given(st.sampled_from([one for one in PASSAGES if one[1] == "ja"]), st.data())
+def test_a_japanese_negation_anywhere_is_caught(passage, data):
+    document, language, section, block = passage
+    place = data.draw(st.integers(0, len(block.text)))
+    word = data.draw(st.sampled_from(["ない", "ず", "ぬ", "なく", "不", "非", "未", "無", "以外"]))
+    other = changed(document, language, section, block, block.text[:place] + word + block.text[place:])
+    for old, new in ((document, other), (other, document)):
+        assert findings(old, new, NAMES)
+
+
+@given(st.sampled_from([one for one in PASSAGES if re.search(r"\d", one[3].text)]), st.data())
+def test_another_digit_anywhere_is_refused(passage, data):
+    document, language, section, block = passage
+    place = data.draw(st.sampled_from([found.start() for found in re.finditer(r"\d", block.text)]))
+    digit = data.draw(st.sampled_from("0123456789０９一"))
+    assume(unicodedata.numeric(digit) != unicodedata.numeric(block.text[place]))
+    text = block.text[:place] + digit + block.text[place + 1 :]
+    assert any(one.refused for one in findings(document, changed(document, language, section, block, text)))
+
+
+@given(st.sampled_from([one for one in PASSAGES if one[3].kind is BlockKind.demand]), st.data())
+def test_a_demand_never_changes_in_silence(passage, data):
+    document, language, section, block = passage
+    place = data.draw(st.integers(0, len(block.text) - 1))
+    instead = data.draw(st.text(st.characters(max_codepoint=0x9FFF, categories=["L", "P"]), max_size=3))
+    text = block.text[:place] + instead + block.text[place + 1 :]
+    assume(text != block.text)
+    assert findings(document, changed(document, language, section, block, text), NAMES)
+
+
+NAMED = [
+    (*one, name)
+    for one in PASSAGES
+    for name in ("Example Motion Labs", "Fable Video 2", "Fable Video", *ASSOCIATION.values())
+    if name in one[3].text
+]
+
+
+@given(st.sampled_from(NAMED), st.data())
+def test_another_letter_in_a_name_is_never_silent(passage, data):
+    document, language, section, block, name = passage
+    place = data.draw(st.integers(0, len(name) - 1))
+    instead = data.draw(st.text(st.characters(categories=["Ll", "Lu"], codec="ascii"), max_size=2))
+    other = name[:place] + instead + name[place + 1 :]
+    assume(other != name)
+    new = changed(document, language, section, block, block.text.replace(name, other, 1))
+    assert findings(document, new, NAMES)
+    if other.replace(" ", "") != name.replace(" ", ""):
+        assert findings(document, new), "nor where nobody tells the rule the name"
+
+
+def test_the_examples_have_all_that_is_changed_here():
+    assert len(NAMED) > 10
+    assert Counter(one[3].kind for one in PASSAGES)[BlockKind.demand] > 10

@@ -1,0 +1,222 @@
+"""Where a history happens: a campaign before anybody has answered, and a database that forgets it afterwards.
+
+A whole history is one transaction that is never committed. Each use case runs in a savepoint of it, so that a
+refused one leaves nothing behind, as in life. That takes a tenth of the time of a fresh database for each
+history, and the statements are the same that the portal sends.
+"""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Any
+
+from sqlalchemy import event
+from sqlalchemy.orm import Session, sessionmaker
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Act, Role, new_id
+from portal.drafting import service as drafting
+from portal.drafting.composition.brief import from_json
+from portal.drafting.wizard import examples
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.works import service as works
+from tests.conftest import make_act
+from tests.signoffs.stage import AT, CATEGORIES, STAFF, begin_campaign, set_the_stage
+from tests.support.db_snapshots import filled
+
+COMPANIES, OFFICERS, ROWS = 4, 3, 2
+
+
+def _in_english(value: Any) -> Any:
+    """A brief's value without its other language: that halves what each step has to read."""
+    if isinstance(value, dict):
+        return {key: _in_english(one) for key, one in value.items() if key != "ja"}
+    return [_in_english(one) for one in value] if isinstance(value, list) else value
+
+
+_EXAMPLE = tomllib.loads(examples.example("brief.toml", (AT + timedelta(days=800)).date()))
+BRIEF = from_json({**_in_english(_EXAMPLE), "languages": ["en"], "prevails": "en"})
+"""The brief of a letter whose demands are due after every vote that a history can hold."""
+
+
+@dataclass(frozen=True)
+class Start:
+    """A campaign to begin with: ``joined`` of the companies are in it, each with a list of `ROWS` works."""
+
+    campaign_id: str
+    letter_id: str
+    joined: int
+
+
+@dataclass(frozen=True)
+class World:
+    """Who is there: staff, officers, and of each company two people who may sign."""
+
+    staff: Act
+    colleague: Act
+    """Another of the staff."""
+    officers: tuple[Act, ...]
+    people: tuple[tuple[Act, Act], ...]
+    first_day: Start
+    midway: Start
+    texts: dict[str, str]
+    """The letter as it was composed, by language."""
+
+    @property
+    def section(self) -> str:
+        """The id of one of its sections."""
+        return re.findall(r"^## .*\{#([a-z0-9-]+)\}$", self.texts["en"], re.MULTILINE)[0]
+
+
+def make_world() -> World:
+    """The world in the database in use, made once a run and then copied."""
+    return filled(("histories",), _make)
+
+
+def _make() -> World:
+    stage = set_the_stage(COMPANIES, OFFICERS)
+
+    def colleague(session: Session, act: Act, member_id: str) -> Act:
+        person = identity.create_person(
+            session, act, email=f"{new_id()}@example.example", name="同僚 二郎", language="ja"
+        )
+        members.add_seat(
+            session,
+            act,
+            person_id=person.id,
+            member_id=member_id,
+            roles=[Role.signatory],
+            authority="Director",
+        )
+        return make_act(Role.signatory, member_id=member_id, person_id=person.id, person_name=person.name)
+
+    def secretary(session: Session, act: Act) -> Act:
+        person = identity.create_person(
+            session, act, email=f"{new_id()}@example.example", name="事務 次郎", language="ja"
+        )
+        members.add_seat(session, act, person_id=person.id, member_id=None, roles=STAFF)
+        return make_act(*STAFF, person_id=person.id, person_name=person.name)
+
+    people = tuple((stage.signatories[one], db.run(colleague, stage.staff, one)) for one in stage.member_ids)
+    first_day, midway = (_start(stage.staff, people, joined) for joined in (0, COMPANIES - 1))
+    copy = db.read(drafting.working_copy, stage.staff, letter_id=midway.letter_id)
+    texts = {language: one.text for language, one in copy.items()}
+    db.run(put_out, stage.staff, letter_id=midway.letter_id, texts=reworded(texts, "A"))
+    return World(
+        stage.staff, db.run(secretary, stage.staff), tuple(stage.officers), people, first_day, midway, texts
+    )
+
+
+def _start(staff: Act, people: tuple[tuple[Act, Act], ...], joined: int) -> Start:
+    asked = [act for act, _ in people[:joined]]
+    ids = [act.member_id for act in asked]
+    campaign_id, letter_id = db.run(begin_campaign, staff, member_ids=ids, brief=BRIEF)
+    for number, act in enumerate(asked):
+        here = {"campaign_id": campaign_id, "member_id": act.member_id}
+        db.run(campaigns.answer, act, join=True, **here)
+        db.run(works.replace_rows, act, rows=works_of(number, ROWS), **here)
+        db.run(works.submit, act, consent="public", **here)
+    return Start(campaign_id, letter_id, joined)
+
+
+SLIP = "Since then the Members"
+
+
+def reworded(texts: dict[str, str], wording: str) -> dict[str, str]:
+    """The letter with this wording: a letter at the end of its subject, and a comma that may be missing."""
+    letter, comma = wording[0], wording[1:]
+    return {
+        language: re.sub(r"\A# .*", rf"\g<0> {letter}", text).replace(
+            SLIP, f"Since then{comma} the Members", 1
+        )
+        for language, text in texts.items()
+    }
+
+
+def put_out(session: Session, act: Act, *, letter_id: str, texts: dict[str, str]) -> drafting.RevisionView:
+    """Save *texts* and publish them as the next revision."""
+    copy = drafting.working_copy(session, act, letter_id=letter_id)
+    versions = {language: one.version for language, one in copy.items()}
+    copy = drafting.save_texts(session, act, letter_id=letter_id, texts=texts, versions=versions)
+    versions = {language: one.version for language, one in copy.items()}
+    return drafting.publish(session, act, letter_id=letter_id, versions=versions, note="As discussed.")
+
+
+def category_of(company: int) -> str:
+    """As `set_the_stage` gives them."""
+    return CATEGORIES[company % 3]
+
+
+def weight_of(company: int) -> int:
+    """As `set_the_stage` gives them."""
+    return company % 3 + 1
+
+
+def works_of(company: int, count: int) -> list[works.WorkRow]:
+    """Works that no other company lists."""
+    return [works.WorkRow(f"Work {company}-{number}", kind=works.Kind.tv) for number in range(count)]
+
+
+class Ground(db.Database):
+    """Both doors of *database*, opening onto one connection. Whoever only reads must not write."""
+
+    def __init__(self, database: db.Database, connection) -> None:
+        self.url, self.is_sqlite = database.url, database.is_sqlite
+        self.lacks_standby = False
+        self.write = self.read = connection
+        self.reads = 0
+        self.sessions = sessionmaker(
+            connection, join_transaction_mode="create_savepoint", expire_on_commit=False
+        )
+        self._readers = sessionmaker(
+            connection,
+            class_=db.Reading,
+            join_transaction_mode="rollback_only",
+            expire_on_commit=False,
+            autoflush=False,
+        )
+        event.listen(connection, "before_cursor_execute", self._refuse_writing)
+
+    @contextmanager
+    def readers(self) -> Iterator[Session]:
+        self.reads += 1
+        try:
+            with self._readers() as session:
+                yield session
+        finally:
+            self.reads -= 1
+
+    def _refuse_writing(self, _connection, _cursor, statement, *_rest) -> None:
+        assert not self.reads or statement.lstrip().startswith(("SELECT", "WITH")), (
+            f"a reader wrote: {statement}"
+        )
+
+    def dispose(self) -> None:
+        """The connection is its owner's."""
+
+
+@contextmanager
+def undone(database: db.Database) -> Iterator[Ground]:
+    """*database* in use, and as it was before when this ends."""
+    with database.write.connect() as connection:
+        outer = connection.begin()
+        ground = Ground(database, connection)
+        db.use(ground)
+        try:
+            yield ground
+        finally:
+            db.use(database)
+            outer.rollback()
+
+
+def at(act: Act, now: datetime) -> Act:
+    """The act at this time, its person freshly proven."""
+    assert act.proof is not None
+    return replace(act, at=now, proof=replace(act.proof, at=now))

@@ -1,0 +1,93 @@
+"""A slip in the text is corrected while members vote: two of the staff, and time to object."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from hypothesis import strategies as st
+from hypothesis.stateful import precondition, rule
+
+from portal import db
+from portal.signoffs import service as signoffs
+from portal.signoffs.corrections import objections
+from portal.signoffs.corrections import service as corrections
+from tests.signoffs.histories.base import reworded
+from tests.signoffs.histories.expected import LATE, MISSING, MOVED, NOT_ALLOWED
+from tests.signoffs.histories.setup_steps import Beginning
+from tests.signoffs.histories.strategies import WHO
+from tests.signoffs.histories.vote import APPROVALS, Correction
+
+
+class Correcting(Beginning):
+    """The rules for it. The slip is a comma, which comes and goes."""
+
+    @precondition(lambda self: self.book.vote)
+    @rule(person=st.integers(0, 1))
+    def propose_correction(self, person: int) -> None:
+        """One of the staff proposes it; that changes nothing yet."""
+        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        wording = vote.wording[:-1] if vote.wording.endswith(",") else vote.wording + ","
+        view = db.read(signoffs.get_round, self.staff, round_id=round_id)
+        made = self.try_to(
+            {LATE} if self.book.over(vote) or vote.proposed else set(), corrections.propose, self.secretary(person),
+            "signoffs:correction:proposed", round_id=round_id, shown=view.revision_digest,
+            texts=reworded(self.world.texts, wording), reason="A slip of the pen.",
+        )  # fmt: skip
+        if made:
+            vote.proposed = (person, wording)
+
+    @precondition(lambda self: self.book.vote and self.book.vote.proposed)
+    @rule(person=st.integers(0, 1), hours=st.sampled_from([12, 12, 48]))
+    def confirm_correction(self, person: int, hours: int) -> None:
+        """Another one confirms it: from now on this is the text."""
+        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        assert vote.proposed is not None
+        proposer, wording = vote.proposed
+        until = self.book.now + timedelta(hours=hours)
+        against = {NOT_ALLOWED} if person == proposer else set()
+        against |= {LATE} if self.book.over(vote) or until > vote.deadline else set()
+        waiting = db.read(corrections.waiting, self.staff, round_id=round_id)
+        assert waiting is not None
+        made = self.try_to(
+            against, corrections.confirm, self.secretary(person), "signoffs:amendment:joined", round_id=round_id,
+            correction_id=waiting.id, shown=waiting.digest, accepted={one.key for one in waiting.findings},
+            window=timedelta(hours=hours),
+        )  # fmt: skip
+        if made:
+            self.book.letter.wordings.append(wording)
+            vote.text, vote.wording, vote.proposed = self.book.letter.texts, wording, None
+            vote.corrections.append(Correction(wording, until))
+
+    @precondition(lambda self: self.book.vote)
+    @rule(hours=st.sampled_from([12, 24]))
+    def correct(self, hours: int) -> None:
+        """Both at once."""
+        self.propose_correction(0)
+        if self.book.votes[-1].proposed:
+            self.confirm_correction(1, hours)
+
+    @precondition(lambda self: self.book.vote and self.book.vote.corrections)
+    @rule(who=WHO)
+    def object_to_correction(self, who: int) -> None:
+        """A company does not want its approval to count for the corrected text."""
+        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        placed = vote.given().get(who)
+        later = vote.since(placed) if placed else []
+        again = any(who in one.objected for one in later)
+        if who not in vote.roll:
+            against = {MISSING}
+        elif again:
+            against = set()
+        else:
+            waits = placed is not None and vote.bearing(who, placed, self.book.now) == "waits"
+            may = waits and not self.book.over(vote) and placed.said.decision in APPROVALS
+            against = set() if may else {LATE, MOVED}
+        view = db.read(signoffs.get_round, self.staff, round_id=round_id)
+        made = self.try_to(
+            against, objections.object_to, self.of(who), "" if again else "signoffs:amendment:objected",
+            round_id=round_id, shown=view.revision_digest,
+        )  # fmt: skip
+        if made and not again:
+            for one in later:
+                if self.book.now < one.until:
+                    one.objected.add(who)

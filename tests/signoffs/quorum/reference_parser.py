@@ -1,0 +1,98 @@
+"""Counts a vote by the English sentence that people read, not by the rule's data.
+
+Whoever opens a vote, signs in it or reads the letter sees the rule as a sentence. So this evaluator knows
+nothing of the data: it reads the sentence as a careful person would, and counts heads.
+"""
+
+import re
+from collections.abc import Mapping
+
+from portal.signoffs.quorum.evaluation import Voter
+
+_SHARE = re.compile(
+    r"(?:(at least|more than) (\d+)(?:/(\d+))? of|the whole of) (the weight of )?(all members on the roll|those who answered) approve"
+)
+_CATEGORY = re.compile(r"at least (\d+) members? of the category “([^”]*)” approves?")
+_COUNT = re.compile(r"at least (\d+) members? approves?")
+_DECLINES = re.compile(r"at most (\d+) members? declines?")
+_WORKS = re.compile(r"the members who approve list at least (\d+) works?")
+_NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")  # fmt: skip
+
+
+class Reader:
+    """One sentence, one roll, one state of the votes."""
+
+    def __init__(self, sentence: str, roll: tuple[Voter, ...], votes: Mapping[str, str]) -> None:
+        found = re.fullmatch(r"The letter is carried when (.*?)\. ([A-Z].*?\.) (An approval .*)", sentence)
+        assert found, sentence
+        self.rest, abstentions, reservations = found.groups()
+        abstainers_decline = {
+            "Abstentions count as declining.": True, "Whoever abstains is left out of the count.": False,
+        }[abstentions]  # fmt: skip
+        reserved_counts = {
+            "An approval with a reservation counts as an approval.": True,
+            "An approval with a reservation counts once the reservation is lifted.": False,
+        }[reservations]
+        said = {_hashable(voter): votes.get(voter.member_id) for voter in roll}
+        self.yes = [
+            v for v, voice in said.items() if voice == "approve" or (voice == "reserve" and reserved_counts)
+        ]
+        self.no = [
+            v
+            for v, voice in said.items()
+            if voice == "decline" or (voice == "abstain" and abstainers_decline)
+        ]
+        counted = [v for v, voice in said.items() if voice != "abstain" or abstainers_decline]
+        self.of = {"all members on the roll": counted, "those who answered": [v for v in counted if said[v]]}
+
+    def holds(self) -> bool:
+        """Whether the whole sentence is true now."""
+        result = self._joined()
+        assert self.rest == "", self.rest
+        return result
+
+    def _joined(self) -> bool:
+        parts, word = [self._part()], None
+        while found := re.match(r" (and|or) ", self.rest):
+            assert word in {None, found[1]}, "and, or: nobody could say which comes first"
+            word = found[1]
+            self.rest = self.rest[found.end() :]
+            parts.append(self._part())
+        return any(parts) if word == "or" else all(parts)
+
+    def _part(self) -> bool:
+        if self.rest.startswith("("):
+            self.rest = self.rest[1:]
+            result = self._joined()
+            assert self.rest.startswith(")"), self.rest
+            self.rest = self.rest[1:]
+            return result
+        for pattern, judge in (
+            (_SHARE, self._share), (_CATEGORY, self._category), (_COUNT, lambda n: len(self.yes) >= int(n)),
+            (_DECLINES, lambda n: len(self.no) <= int(n)), (_NAMES, self._names),
+            (_WORKS, lambda n: sum(voter[3] for voter in self.yes) >= int(n)),
+        ):  # fmt: skip
+            if found := pattern.match(self.rest):
+                self.rest = self.rest[found.end() :]
+                return bool(judge(*found.groups()))
+        raise AssertionError(f"nobody would understand: {self.rest}")
+
+    def _share(
+        self, bound: str | None, above: str | None, below: str | None, weight: str | None, of: str
+    ) -> bool:
+        size = (lambda voter: voter[2]) if weight else (lambda _voter: 1)
+        yes, everybody = sum(map(size, self.yes)), sum(map(size, self.of[of]))
+        if bound is None:
+            return yes == everybody > 0
+        there, needed = yes * int(below or 1), everybody * int(above or 1)
+        return yes > 0 and (there > needed if bound == "more than" else there >= needed)
+
+    def _category(self, n: str, category: str) -> bool:
+        return [voter[1] for voter in self.yes].count(category) >= int(n)
+
+    def _names(self, names: str) -> bool:
+        return set(re.findall(r"m\d+", names)) <= {voter[0] for voter in self.yes}
+
+
+def _hashable(voter: Voter) -> tuple[str, str, int, int]:
+    return voter.member_id, voter.category, voter.weight, voter.works

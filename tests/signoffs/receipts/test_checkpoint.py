@@ -1,0 +1,30 @@
+"""Every member gets a signed checkpoint over its sign-off, without asking for it."""
+
+import email
+import email.policy
+
+from portal import db
+from portal.audit import log
+from portal.audit.signed_note import open_checkpoint
+from portal.notifications import delivery
+from portal.signoffs.receipts.document import LOGGED
+from tests.application.small_app import small_app
+
+
+def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, database, stage_of):
+    with small_app(tmp_path, database) as app:
+        key, stage = app.extensions["rensho-log-key"], stage_of()
+        stage.open()
+        db.run(log.sign_checkpoint, stage.staff, key=key)  # too early for the sign-off
+        signoff = stage.sign(0).signoff
+        while delivery.deliver_due(stage.staff.at):
+            pass
+        position = db.read(lambda session, _act: log.position_of(session, LOGGED, signoff.id), stage.staff)
+    sent = (
+        email.message_from_bytes(one.read_bytes(), policy=email.policy.default)
+        for one in tmp_path.glob("outbox/*.eml")
+    )
+    (text,) = [
+        one.get_content().replace("\r\n", "\n") for one in sent if one["Subject"].startswith("Receipt")
+    ]
+    assert open_checkpoint(text[text.index(key.origin) :], key.verifier).size > position

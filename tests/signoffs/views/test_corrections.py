@@ -1,0 +1,45 @@
+"""A correction on the pages: nothing typed is lost, the second person ticks what may carry meaning, a member objects."""
+
+import re
+from datetime import UTC, datetime, timedelta
+
+from tests.signoffs.corrections.test_service import second, texts
+from tests.signoffs.stage import CONSENTS
+from tests.signoffs.views.test_voting import site  # noqa: F401 - a fixture
+
+
+def test_from_the_slip_to_the_objection(site):  # noqa: F811
+    stage, staff, now = site.stage, site.stage.staff, datetime.now(UTC)
+    stage.open("1/3", deadline=now + timedelta(days=14))
+    stage.sign(0)
+    stage.sign(1, consents={**CONSENTS, "corrections": False})
+    vote, other = f"/rounds/{stage.round.id}", second(stage, now)
+    sent = {f"text_{code}": text for code, text in texts(stage, _noticed).items()}
+
+    wrong = {name: text.replace("observed", "not observed") for name, text in sent.items()}
+    page = site.post(staff, f"{vote}/correct", 422, **wrong, reason="A <comma>.").get_data(as_text=True)
+    assert "A negation changes" in page
+    assert "A &lt;comma&gt;." in page
+    assert "not observed" in page
+
+    site.post(staff, f"{vote}/correct", **sent, reason="A comma.")
+    assert "another person of the association confirms it" in site.get(staff, f"{vote}/correction")
+    page = site.get(other, f"{vote}/correction")
+    keys = re.findall(r'name="accepted" value="(\w+)"', page)
+    assert len(keys) == 1
+    here = {"page": f"{vote}/correction"}
+    site.post(other, f"{vote}/correction/confirm", 422, **here)
+    site.post(other, f"{vote}/correction/confirm", **here, accepted=keys)
+
+    allowed, careful = site.member(0), site.member(1)
+    assert "unless you object before" in site.get(allowed, f"{vote}/sign")
+    assert "decide anew below" in site.get(careful, f"{vote}/sign")
+    assert "was corrected after" not in site.get(site.member(2), f"{vote}/sign")
+    assert "There is nothing to object to now." in site.get(careful, f"{vote}/object")
+    site.post(allowed, f"{vote}/object", reason="Not ours.")
+    assert "decide anew below" in site.get(allowed, f"{vote}/sign")
+    assert re.search(r"Asked to decide anew</dt>\s*<dd>2", site.get(staff, vote))
+
+
+def _noticed(_code, text):
+    return text.replace("Since then the Members have observed", "Since then, the Members have noticed")

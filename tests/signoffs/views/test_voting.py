@@ -1,0 +1,266 @@
+"""The pages of drafting and of the vote, walked through as the people would."""
+
+import re
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from portal import db
+from portal.core.actor import Role
+from portal.drafting import service as drafting
+from portal.signoffs import service as signoffs
+from portal.works import service as works
+from tests.application.html_checks import ProofingClient
+from tests.identity.pages import small_app
+from tests.signoffs.stage import DUE, EXAMPLE, LATER
+from tests.support.sessions import ask_for_proofs, client_for, with_an_app
+
+
+class Site:
+    """The portal with a stage in it; a client per person."""
+
+    def __init__(self, app, stage):
+        self.app, self.stage, self.clients = app, stage, {}
+
+    def client(self, act):
+        """Signed in as the act's person, freshly proven."""
+        if act.person_id not in self.clients:
+            self.clients[act.person_id] = client_for(self.app, act.person_id)
+        return self.clients[act.person_id]
+
+    def get(self, act, path, status=200):
+        response = self.client(act).get(path)
+        assert response.status_code == status, response.get_data(as_text=True)[:3000]
+        return response.get_data(as_text=True)
+
+    def post(self, act, path, status=303, *, page=None, **data):
+        """POST with the token of *page* (default: the same path), and its hidden fields."""
+        shown = self.client(act).get(page or path).get_data(as_text=True)
+        fields = {}
+        for tag in re.findall(r"<input[^>]*type=\"hidden\"[^>]*>", shown):
+            name, value = re.search(r'name="([^"]*)"', tag), re.search(r'value="([^"]*)"', tag)
+            if name and name.group(1) != "next":
+                fields[name.group(1)] = value.group(1) if value else ""
+        response = self.client(act).post(path, data={**fields, **data})
+        assert response.status_code == status, response.get_data(as_text=True)[:4000]
+        return response
+
+    def member(self, n):
+        return self.stage.signatories[self.stage.member_ids[n]]
+
+
+@pytest.fixture
+def site(tmp_path, database, stage_of):
+    app = small_app(tmp_path / "data")
+    app.test_client_class = ProofingClient
+    return Site(app, stage_of(3, at=datetime.now(UTC)))
+
+
+SIGN = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
+
+
+def seen(page):
+    """The digests that a page of opening showed."""
+    names = ("revision", "roll", "rule", "frame", "consents", "terms")
+    return {name: re.search(rf'name="{name}" type="hidden" value="([^"]*)"', page).group(1) for name in names}
+
+
+def open_vote(site, **data):
+    deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
+    path = f"/drafts/{site.stage.letter_id}/rounds/new"
+    fields = {
+        "abstentions": "against", "reservations": "count", "deadline": deadline,
+        "visibility": "nothing", "officers_needed": "1", **data,
+    }  # fmt: skip
+    page = site.post(site.stage.staff, path, 200, **fields, check="1").get_data(as_text=True)
+    assert "2/3" in page
+    response = site.post(site.stage.staff, path, **fields, **seen(page), open="1")
+    return re.search(r"/rounds/(\w+)", response.location).group(1)
+
+
+def test_titles_that_nobody_has_settled_are_named_before_the_vote(site, monkeypatch):
+    asked = []
+    monkeypatch.setattr(works, "unsettled", lambda _s, _c, given: asked.append(given) or (None, None))
+    fields = {
+        "abstentions": "against",
+        "reservations": "count",
+        "visibility": "nothing",
+    }
+    deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
+    path = f"/drafts/{site.stage.letter_id}/rounds/new"
+    answer = site.post(
+        site.stage.staff, path, 200, **fields, deadline=deadline, officers_needed="1", check="1"
+    ).get_data(as_text=True)
+    assert "2 titles stand in several lists and are not settled; they stay out of the schedule." in answer
+    assert re.search(r'href="/campaigns/\w+/works/claims"', answer)
+    assert asked[0] == {member_id: one.id for member_id, one in site.stage.submissions.items()}
+
+
+def test_from_the_brief_to_the_carried_letter(site):
+    stage, staff = site.stage, site.stage.staff
+    response = site.post(staff, f"/campaigns/{stage.campaign_id}/letters/new", text=EXAMPLE)
+    draft = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
+    assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft}/edit")
+    site.post(staff, f"/drafts/{draft}/publish", note="First.", kind="material")
+    assert "Not published" not in site.get(staff, f"/campaigns/{stage.campaign_id}/letters")
+    stage.letter_id = draft
+    round_id = open_vote(site)
+    assert "not reached" in site.get(staff, f"/rounds/{round_id}")
+    page = site.get(site.member(0), f"/rounds/{round_id}/sign")
+    assert "株式会社第0社" in page
+    assert "第1社" not in page
+    for n in range(2):
+        receipt = site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN, corrections="y").location
+        page = site.get(site.member(n), receipt)
+        assert "Fable Video 2" in page
+        assert site.client(site.member(n)).get(receipt + "/receipt.json").json["format"] == "rensho/receipt/1"
+        assert (
+            site.client(site.member(n)).get(receipt + "/receipt.tlog-proof").status_code == 404
+        )  # not signed yet
+    assert "Declare it carried now" in site.get(staff, f"/rounds/{round_id}")
+    site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
+    officer = stage.officers[0]
+    page = site.get(officer, f"/rounds/{round_id}/countersign")
+    for said in (
+        "Countersign",
+        "The letter as it will look",
+        "2 / 2",
+        "Officer 0, President",
+        "株式会社第0社",
+        'href="#your-countersignature"',
+        'id="your-countersignature"',
+    ):
+        assert said in page
+    for edition in ("addressee", "public"):
+        answer = site.client(officer).get(f"/rounds/{round_id}/draft/{edition}")
+        assert answer.data.startswith(b"%PDF-")
+        assert f"draft.revision-1.{edition}.pdf" in answer.headers["Content-Disposition"]
+    assert site.client(site.member(0)).get(f"/rounds/{round_id}/draft/public").status_code == 403
+    site.post(officer, f"/rounds/{round_id}/countersign")
+    page = site.get(officer, f"/rounds/{round_id}/countersign")
+    assert "complete" in page
+    assert "your-countersignature" not in page
+    assert (
+        db.read(lambda session, _act: signoffs.carried_round(session, draft), staff).countersigning.state
+        == "complete"
+    )
+    site.get(site.member(0), f"/rounds/{round_id}/sign")
+    site.get(staff, f"/drafts/{draft}/rounds")
+    site.get(staff, f"/rounds/{round_id}")
+
+
+def test_reading_and_comparing(site):
+    stage = site.stage
+    view = stage.publish(change=lambda code, text: text.replace(DUE, LATER))
+    first = db.read(drafting.letter, stage.staff, letter_id=stage.letter_id).revisions[-1]
+    path = f"/revisions/{view.id}"
+    assert f"<ins>{LATER}</ins>" in site.get(site.member(0), f"{path}/changes/{first.id}").replace("\n", "")
+    site.get(site.member(0), f"/revisions/{first.id}")
+    site.get(site.member(0), f"/drafts/{stage.letter_id}")
+    site.get(stage.staff, f"/drafts/{stage.letter_id}")
+    site.post(site.member(0), f"{path}/read", page=path)
+    assert "You have read it" in site.get(site.member(0), path)
+    stranger = replace(stage.staff)
+    assert site.get(stranger, "/revisions/" + "0" * 32, 404)
+    site.get(site.member(0), f"/drafts/{stage.letter_id}/edit", 403)
+
+
+def test_two_editors_cannot_overwrite_each_other(site):
+    stage, path = site.stage, f"/drafts/{site.stage.letter_id}/edit"
+    copy = db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+    texts = {f"text_{code}": one.text for code, one in copy.items()}
+    versions = {f"version_{code}": str(one.version) for code, one in copy.items()}
+    site.post(stage.staff, path, **{**texts, "text_en": texts["text_en"] + "\nMine.\n"}, **versions)
+    clash = site.post(
+        stage.staff, path, 409, **{**texts, "text_en": texts["text_en"] + "\nYours.\n"}, **versions
+    ).get_data(as_text=True)
+    assert "Mine." in clash
+    assert "Yours." in clash
+    # The form still says what it began from; to replace what was saved since takes a button of its own.
+    assert re.search(r'name="version_en"[^>]*value="1"', clash)
+    assert 'name="replace" value="en:2"' in clash
+
+
+def test_what_cannot_be_published_says_why(site):
+    stage, path = site.stage, f"/drafts/{site.stage.letter_id}"
+    copy = db.read(drafting.working_copy, stage.staff, letter_id=stage.letter_id)
+    texts = {"text_en": "nonsense", "text_ja": copy["ja"].text}
+    site.post(stage.staff, f"{path}/edit", **texts, version_en="1", version_ja="1")
+    assert "English, line 1" in site.get(stage.staff, f"{path}/edit")
+    assert "English, line 1" in site.get(stage.staff, f"{path}/publish")
+    page = site.post(stage.staff, f"/campaigns/{stage.campaign_id}/letters/new", 422, text="languages = 3")
+    assert "languages" in page.get_data(as_text=True)
+
+
+def test_the_form_is_kept_and_says_what_is_missing(site):
+    round_id = open_vote(site)
+    page = site.post(site.member(0), f"/rounds/{round_id}/sign", 422, decision="decline").get_data(
+        as_text=True
+    )
+    assert "This answer was not placed." in page
+    assert re.search(r'<input[^>]* checked[^>]*value="decline"', page)
+
+
+def test_a_moved_works_list_is_read_again(site):
+    from tests.signoffs.stage import submission
+
+    round_id = open_vote(site)
+    path, member = f"/rounds/{round_id}/sign", site.member(0)
+    shown = site.get(member, path)
+    old = re.search(r'name="submission"[^>]*value="([^"]*)"', shown).group(1)
+    site.stage.submissions[member.member_id] = submission(9, 2)
+    page = site.post(member, path, 422, **SIGN, submission=old).get_data(as_text=True)
+    assert "Read it again" in page
+    assert not re.search(r'<input checked[^>]*name="text"', page)
+
+
+def test_withdraw_reservation_cancel_refuse(site):
+    round_id, staff = open_vote(site), site.stage.staff
+    path = f"/rounds/{round_id}"
+    site.post(
+        site.member(0),
+        f"{path}/sign",
+        **{**SIGN, "decision": "approve_with_reservation"},
+        section="law",
+        reservation="Softer.",
+    )
+    stand = db.read(lambda session, act: signoffs.standing(session, round_id, act.at), staff)
+    (one,) = stand.values()
+    page = site.get(staff, path)
+    assert "Softer." in page
+    site.post(staff, f"{path}/reservations/{one.reservation.id}/answer", page=path, answer="It is soft.")
+    assert "It is soft." in site.get(site.member(0), f"{path}/sign")
+    site.post(site.member(0), f"{path}/reservations/{one.reservation.id}/lift")
+    site.post(site.member(0), f"{path}/withdraw")
+    for n in range(3):
+        site.post(site.member(n), f"{path}/sign", **SIGN)
+    site.post(staff, f"{path}/close", page=path)
+    officer = site.stage.officers[0]
+    site.post(officer, f"{path}/refuse", page=f"{path}/countersign", **{"refuse-reason": "A wrong name."})
+    assert "A wrong name." in site.get(staff, path)
+    second = open_vote(site)
+    site.post(staff, f"/rounds/{second}/cancel", page=f"/rounds/{second}", reason="A mistake.")
+    assert "A mistake." in site.get(staff, f"/rounds/{second}")
+    site.get(site.member(0), f"/rounds/{second}/sign")
+
+
+def test_a_stale_proof_is_asked_for_in_the_form(site):
+    round_id, member = open_vote(site), site.member(0)
+    path = f"/rounds/{round_id}/sign"
+    with_an_app(member.person_id)
+    assert 'name="code"' not in site.get(member, path)
+    ask_for_proofs(site.app)
+    assert 'name="code"' in site.get(member, path)
+    page = site.post(member, path, 422, **SIGN).get_data(as_text=True)
+    assert "confirm that it is you" in page
+    assert not db.read(lambda session, act: signoffs.standing(session, round_id, act.at), site.stage.staff)
+
+
+def test_other_companies_see_nothing(site):
+    round_id = open_vote(site)
+    receipt = site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN).location
+    for path in (receipt, receipt + "/receipt.json", receipt + "/receipt.tlog-proof"):
+        assert site.client(site.member(1)).get(path).status_code == 404
+    assert site.client(site.member(1)).get(f"/rounds/{round_id}/countersign").status_code == 403
+    assert Role.signatory in site.member(1).roles

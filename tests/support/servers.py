@@ -1,0 +1,94 @@
+"""A running portal and a browser, for journeys and pictures."""
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from playwright.sync_api import Browser, sync_playwright
+
+from portal.config import ROOT
+from tests.cli.runner import build_environment
+from tests.support.programs import CHROMIUM, chromium
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return int(probe.getsockname()[1])
+
+
+@dataclass(frozen=True)
+class Running:
+    """A portal that answers at *url*; *said* is what it printed at start."""
+
+    url: str
+    data: Path
+    said: str
+    pid: int = 0
+
+
+@contextmanager
+def running_portal(
+    data: Path,
+    *,
+    demo: bool = False,
+    seconds: float = 90,
+    port: int | None = None,
+    workers: int = 2,
+    **env: str,
+) -> Iterator[Running]:
+    """Run ``rensho up`` on *port*, or on a free one, until the block ends."""
+    port = port or free_port()
+    log = data.parent / f"{data.name}.log"
+    settings = {"RENSHO_DATA": str(data), "PORT": str(port), "RENSHO_DEMO": "yes" if demo else "no", **env}
+    command = [sys.executable, "-m", "portal", "up", "--workers", str(workers)]
+    with running_server(command, log, build_environment(**settings), seconds=seconds) as process:
+        yield Running(f"http://localhost:{port}", data, log.read_text(), process.pid)
+
+
+@contextmanager
+def running_server(
+    command: list, log: Path, env: dict[str, str], *, cwd: Path = ROOT, seconds: float = 90
+) -> Iterator[subprocess.Popen]:
+    """Start ``rensho up`` or ``rensho demo``, wait until it is ready, and stop it as Ctrl-C would."""
+    with log.open("wb") as output:
+        process = subprocess.Popen(
+            command, cwd=cwd, env=env, stdout=output, stderr=output, start_new_session=True
+        )
+    try:
+        until = time.monotonic() + seconds
+        while "Rensho is at" not in log.read_text():
+            if process.poll() is not None or time.monotonic() > until:
+                raise RuntimeError(f"the portal did not start:\n{log.read_text()}")
+            time.sleep(0.05)
+        yield process
+    finally:
+        if process.poll() is None:
+            process.send_signal(signal.SIGINT)
+            try:
+                process.wait(20)
+            except subprocess.TimeoutExpired:
+                os.killpg(process.pid, signal.SIGKILL)
+
+
+@contextmanager
+def headless(*more: str) -> Iterator[Browser]:
+    """A headless Chromium that talks to nobody but the portal; *more* arguments for it."""
+    path = chromium()
+    assert path, CHROMIUM.missing
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(
+            executable_path=path,
+            args=["--no-sandbox", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run", *more],
+        )  # fmt: skip
+        try:
+            yield browser
+        finally:
+            browser.close()

@@ -1,0 +1,194 @@
+"""A pytest plugin that caches or shortens expensive set-up, for every test in the process."""
+
+import gc
+import shutil
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import replace
+from datetime import datetime
+from functools import cache, partial
+from hashlib import sha256
+from itertools import cycle
+from pathlib import Path
+from types import CodeType
+from typing import Final
+
+import pytest
+import sqlalchemy as sa
+from argon2 import PasswordHasher
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import rsa
+from flask import Flask
+from flask.templating import Environment
+from jinja2.bccache import Bucket, BytecodeCache
+from sqlalchemy.util import LRUCache
+from werkzeug.routing import Rule
+
+from portal import db
+from portal.db import migrations
+from portal.identity.people import passwords
+from portal.letters.seal import signer
+from portal.letters.seal.signer import Sealer
+from portal.letters.verification.verifier import verify_bytes
+
+
+class _MemoryBytecodeCache(BytecodeCache):
+    def __init__(self) -> None:
+        self._code: dict[tuple[str, str], CodeType] = {}
+
+    def load_bytecode(self, bucket: Bucket) -> None:
+        bucket.code = self._code.get((bucket.key, bucket.checksum))
+
+    def dump_bytecode(self, bucket: Bucket) -> None:
+        self._code[bucket.key, bucket.checksum] = bucket.code
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cached_templates() -> Iterator[None]:
+    """Compile each template once, rather than once for every application that a test creates."""
+    bytecode_cache, create_environment = _MemoryBytecodeCache(), Flask.create_jinja_environment
+
+    def create_with_cache(app: Flask) -> Environment:
+        environment = create_environment(app)
+        environment.bytecode_cache = bytecode_cache
+        return environment
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Flask, "create_jinja_environment", create_with_cache)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cached_routes() -> Iterator[None]:
+    """Compile each URL rule once; this is most of the cost of creating an application."""
+    compile_rule, compiled = Rule.compile, {}
+
+    def compile_or_copy(rule: Rule) -> None:
+        key = rule.rule, repr(rule.defaults)
+        if key not in compiled:
+            compile_rule(rule)
+            names = ("arguments", "_parts", "_trace", "_converters", "_build", "_build_unknown")
+            compiled[key] = {name: getattr(rule, name) for name in names}
+        vars(rule).update(compiled[key])
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Rule, "compile", compile_or_copy)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """A seal's key is taken out of its file once in a run: its passphrase is slow to use, as it should be.
+
+    Four keys and four seals serve all portals of a run in turn: to make one takes longer than most tests.
+    """
+    opened: dict[tuple[bytes, str], Sealer] = {}
+    make = rsa.generate_private_key
+    keys = cycle(cache(lambda n: make(65537, 3072)) for n in range(4))
+
+    def key_of(exponent: int, size: int) -> rsa.RSAPrivateKey:
+        return next(keys)(0) if size == 3072 else make(exponent, size)
+
+    def load(p12: Path, passphrase: str) -> Sealer:
+        key = p12.read_bytes(), passphrase
+        if key not in opened:
+            opened[key] = signer.load_sealer(p12, passphrase)
+        return replace(opened[key], look=partial(signer._require, p12))  # the first one's folder may be gone
+
+    def self_made(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
+        if not (folder / "seal.p12").exists():
+            kept = seals / f"{next(turns)}-{sha256(passphrase.encode()).hexdigest()}"
+            signer.make_self_made_ca(kept, name, passphrase=passphrase, at=at)
+            for file in kept.iterdir():
+                shutil.copy(file, folder)
+        return folder / "seal.p12"
+
+    seals, turns = tmp_path_factory.mktemp("seals"), cycle(range(4))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("portal.letters.installation.make_self_made_ca", self_made)
+        # pyHanko reads its key anew for each signature, and each time it is proved to be one: 0.2 s
+        read = cache(serialization.load_der_private_key)
+        patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", read)
+        patch.setattr("portal.letters.installation.load_sealer", load)
+        patch.setattr(rsa, "generate_private_key", key_of)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def compiled_statements() -> Iterator[None]:
+    """Each test has a database of its own; that SQLAlchemy compiled a statement for one serves all of its kind."""
+    begin, kinds = db.Database.__init__, {}
+
+    def with_what_is_there(self: db.Database, url: str, *limits: db.Limits) -> None:
+        begin(self, url, *limits)
+        name = self.write.name
+        if name not in kinds:
+            with self.write.connect():  # asks the server what it is
+                kinds[name] = self.write.dialect, LRUCache(5_000)
+        for engine in (self.write, self.read):
+            engine.dialect, engine._compiled_cache = kinds[name]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(db.Database, "__init__", with_what_is_there)
+        yield
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_finish() -> None:
+    """What is there before the first test stays: it is not looked through for garbage again and again."""
+    gc.collect()
+    gc.freeze()
+    gc.set_threshold(50_000, 20, 50)
+
+
+_PRODUCTION_HASHER: Final = passwords._hasher
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cheap_password_hashing() -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(passwords, "_hasher", PasswordHasher(time_cost=1, memory_cost=8, parallelism=1))
+        yield
+
+
+@pytest.fixture
+def real_password_hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Use the production Argon2 parameters, also for the dummy hash of unknown accounts."""
+    monkeypatch.setattr(passwords, "_hasher", _PRODUCTION_HASHER)
+    passwords._nobody.cache_clear()
+    yield
+    passwords._nobody.cache_clear()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cached_migrations(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Migrate an empty SQLite database to the newest revision once, and copy the result afterwards."""
+    migrate, template = migrations._migrate, tmp_path_factory.mktemp("migrated") / "rensho.db"
+
+    def copy_database(source: str | Path, target: str | Path) -> None:
+        with closing(sqlite3.connect(source)) as reader, closing(sqlite3.connect(target)) as writer:
+            reader.backup(writer)
+
+    def migrate_or_copy(database: db.Database, revision: str, *, down: bool) -> None:
+        if not database.is_sqlite or revision != "head" or sa.inspect(database.read).get_table_names():
+            migrate(database, revision, down=down)
+        elif template.exists():
+            copy_database(template, database.location)
+        else:
+            migrate(database, revision, down=down)
+            copy_database(database.location, template)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(migrations, "_migrate", migrate_or_copy)
+        yield
+
+
+@pytest.fixture
+def verify_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Verify letters without the sandbox, whose subprocess takes over a second to start."""
+
+    def verify(path: Path, *, seconds: int = 0, **evidence):
+        return verify_bytes(path.read_bytes(), **evidence)
+
+    monkeypatch.setattr("portal.letters.verification.service.verify_in_subprocess", verify)

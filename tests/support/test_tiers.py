@@ -1,0 +1,78 @@
+"""Which tests each tier runs, and when a skip counts as a failure."""
+
+import pytest
+
+from tests.support import tiers
+
+TESTS = """
+import shutil
+import pytest
+
+def test_plain(): assert shutil.which("sh") is None
+
+def test_plain_skip(): pytest.skip("no excuse")
+
+@pytest.mark.xfail(reason="known")
+def test_known(): assert False
+
+@pytest.mark.integration
+def test_program(): assert shutil.which("sh")
+
+@pytest.mark.postgres
+def test_missing_program(): pytest.skip("not installed")
+
+@pytest.mark.shared
+def test_data(): assert True
+
+@pytest.mark.soak
+def test_long(): assert True
+"""
+
+
+@pytest.fixture
+def run(pytester, monkeypatch):
+    """Run pytest with the plugin on `TESTS`."""
+    monkeypatch.setenv("PATH", "/usr/bin:/bin")
+    monkeypatch.delenv("RENSHO_NO_SKIP", raising=False)
+    monkeypatch.setattr(tiers, "SOAK", False)
+    monkeypatch.setattr(tiers, "SHARED_DATA", pytester.path)
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    pytester.makeini("[pytest]\nmarkers =\n integration\n postgres\n shared\n soak")
+    pytester.makepyfile(test_it=TESTS)
+    return lambda *arguments: pytester.runpytest_inprocess(*arguments, plugins=[tiers])
+
+
+def test_the_default_tier_finds_no_other_program_and_may_not_skip(run):
+    result = run("-m", "not integration")
+    result.assert_outcomes(passed=1, failed=1, xfailed=1, deselected=4)
+    result.stdout.fnmatch_lines(["Only tests marked integration may skip*no excuse"])
+
+
+def test_an_integration_test_skips_and_the_summary_says_what_to_install(run, monkeypatch):
+    monkeypatch.setattr("tests.support.programs.missing", lambda: [tiers.needs.QPDF])
+    result = run("-m", "integration")
+    result.assert_outcomes(passed=2, skipped=1, deselected=4)
+    result.stdout.fnmatch_lines(["*apt install qpdf", "*brew install qpdf"])
+
+
+def test_in_ci_a_skipped_integration_test_fails(run, monkeypatch):
+    monkeypatch.setenv("RENSHO_NO_SKIP", "yes")
+    result = run("-m", "integration")
+    result.assert_outcomes(passed=2, failed=1, deselected=4)
+    result.stdout.fnmatch_lines(["RENSHO_NO_SKIP is set*not installed"])
+
+
+def test_soak_tests_run_only_in_the_soak(run, monkeypatch):
+    run("-k", "test_long").assert_outcomes(deselected=7)
+    monkeypatch.setattr(tiers, "SOAK", True)
+    run("-k", "test_long").assert_outcomes(passed=1, deselected=6)
+
+
+def test_tests_on_shared_data_are_left_out_without_it(run, monkeypatch, tmp_path):
+    monkeypatch.setattr(tiers, "SHARED_DATA", tmp_path / "missing")
+    run("-k", "test_data").assert_outcomes(deselected=7)
+
+
+def test_skipping_a_whole_file_is_an_error(run, pytester):
+    pytester.makepyfile(test_it="import pytest\npytest.skip('all of it', allow_module_level=True)")
+    run().assert_outcomes(errors=1)

@@ -1,0 +1,88 @@
+"""A pytest plugin that sorts tests into three tiers (docs/testing.md).
+
+- Unmarked tests need only Python. They run with nothing else on ``PATH``, and skipping one is a failure.
+- ``integration`` tests need other programs. They skip if one is missing, unless ``RENSHO_NO_SKIP=yes``.
+- ``soak`` tests are collected only with ``RENSHO_SOAK=yes``, which also gives sampled tests their full size.
+"""
+
+import os
+import sys
+from collections.abc import Generator
+from pathlib import Path
+
+import pytest
+
+from tests.support import programs
+
+SOAK = bool(os.environ.get("RENSHO_SOAK"))
+SHARED_DATA = Path(__file__).resolve().parents[3] / "shared" / "data"
+"""Public data sets that may lie beside the checkout. Tests marked ``shared`` are collected only if they do."""
+
+INTEGRATION_MARKERS = {"integration", "browser", "postgres", "shared"}
+
+
+def sample_size(full: int) -> int:
+    """Return how many random examples to try: *full* in the soak, otherwise a fifth."""
+    return full if SOAK else full // 5
+
+
+def needs_only_python(item: pytest.Item) -> bool:
+    return not any(marker.name in {*INTEGRATION_MARKERS, "soak"} for marker in item.iter_markers())
+
+
+@pytest.hookimpl(tryfirst=True)  # Before -m selects by marker.
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    selected, deselected = [], []
+    for item in items:
+        markers = {marker.name for marker in item.iter_markers()}
+        if markers & INTEGRATION_MARKERS or "postgres_cluster" in getattr(item, "fixturenames", ()):
+            item.add_marker(pytest.mark.integration)
+        if "browser" in markers and programs.chromium() is None:
+            item.add_marker(pytest.mark.skip(reason=programs.CHROMIUM.missing))
+        is_left_out = ("soak" in markers and not SOAK) or ("shared" in markers and not SHARED_DATA.is_dir())
+        (deselected if is_left_out else selected).append(item)
+    config.hook.pytest_deselected(items=deselected)
+    items[:] = selected
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    with pytest.MonkeyPatch.context() as patch:
+        if needs_only_python(item):
+            patch.setenv("PATH", str(Path(sys.prefix) / "bin"))
+            patch.setattr(programs, "POSTGRES_FOLDERS", ())
+        return (yield)
+
+
+def _turn_skip_into_failure(report: pytest.TestReport | pytest.CollectReport, why: str) -> None:
+    if report.skipped and not hasattr(report, "wasxfail"):
+        reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
+        report.outcome, report.longrepr = "failed", f"{why} {reason}"
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    report = yield
+    if needs_only_python(item):
+        _turn_skip_into_failure(report, "Only tests marked integration may skip or use other programs.")
+    elif os.environ.get("RENSHO_NO_SKIP") == "yes":
+        _turn_skip_into_failure(report, "RENSHO_NO_SKIP is set.")
+    return report
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    report = yield
+    _turn_skip_into_failure(report, "A whole file may not be skipped.")
+    return report
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """If tests were skipped, list the programs to install."""
+    if not terminalreporter.stats.get("skipped"):
+        return
+    terminalreporter.section("not installed on this machine")
+    for need in programs.missing():
+        terminalreporter.line(f"{need.name}, for {need.what_for}:")
+        terminalreporter.line(f"    Debian, Ubuntu: {need.debian}")
+        terminalreporter.line(f"    macOS:          {need.mac}")

@@ -1,0 +1,94 @@
+"""Errands of a test's own: people with addresses, a worker, files in a folder."""
+
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.config import Settings
+from portal.core.actor import Act, Role, new_id, system_act
+from portal.core.i18n.messages import say
+from portal.jobs.worker import Worker
+from portal.lib.storage.backend import Folder
+from portal.lib.storage.store import FileStore
+from portal.notifications import delivery, mailer
+from portal.tasks import service as tasks
+from portal.tasks.service import Ending, File, Onward, Step, Unit
+from tests.application.rows import insert
+from tests.conftest import make_act
+
+AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
+
+
+@dataclass
+class Place:
+    """``one`` and ``other`` are of two companies, ``staff`` of the association, ``colleague`` of one's own."""
+
+    one: Act
+    colleague: Act
+    other: Act
+    staff: Act
+    files: FileStore
+    runs: list[str] = field(default_factory=list)
+    work: object = None
+
+    def ask(self, act: Act, key: str = "k", **kw) -> str:
+        what = {
+            "kind": "test", "title": say("Read “%(name)s”", name="works.csv"), "payload": {"n": 3},
+            "steps": (Step(say("Read the file"), 1), Step(say("Check every row"), 3, Unit.rows)),
+            "onward": Onward("/campaigns", say("To your works")), **kw,
+        }  # fmt: skip
+        return db.run(tasks.ask, act, key=key, **what)
+
+    def see(self, act: Act, errand_id: str) -> tasks.ErrandView:
+        return db.read(tasks.errand, act, errand_id=errand_id)
+
+    def worker(self, work=None) -> Worker:
+        handlers = {tasks.DO: tasks.doer({"test": work or self.do}), tasks.TELL: tasks.teller()}
+        return Worker(handlers)
+
+    def do(self, act: Act, payload, progress) -> Ending:
+        progress.step(0)
+        self.runs.append(act.person_id or "")
+        progress.step(1)
+        data = b"made"
+        file = File(self.files.put(data), "works.csv", "text/csv", len(data))
+        return Ending(lambda _session, _act: say("The file has %(n)s works.", n=payload["n"]), file)
+
+    def messages(self) -> list[tuple]:
+        with db.current().readers() as session:
+            return list(
+                session.execute(sa.text("SELECT recipient, language, template, context FROM message"))
+            )
+
+
+def make_place(files: FileStore) -> Place:
+    members = [new_id(), new_id()]
+    one, colleague = (make_act(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
+    other, staff = make_act(Role.contributor, member_id=members[1], at=AT), make_act(Role.auditor, at=AT)
+
+    def rows(session, _act) -> None:
+        for number, act in enumerate((one, colleague, other, staff)):
+            insert(
+                session, "person", id=act.person_id, name=act.person_name, email=f"p{number}@member.example",
+                email_key=f"p{number}@member.example", language="ja" if number == 2 else "en", disabled_at=None,
+            )  # fmt: skip
+        for member in members:
+            insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
+
+    db.run(rows, system_act(AT))
+    return Place(one, colleague, other, staff, files)
+
+
+@pytest.fixture
+def place(database, tmp_path: Path) -> Place:
+    settings = Settings(data_dir=tmp_path, database_url="sqlite://", secret_key="s" * 40)
+    mailer.configure(delivery.mailer_for(settings))
+    return make_place(FileStore(Folder(tmp_path / "passing")))
+
+
+def later(**kw) -> datetime:
+    return AT + timedelta(**kw)

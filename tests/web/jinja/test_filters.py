@@ -1,0 +1,155 @@
+"""Names in their scripts and values in the reader's language, as pages write them."""
+
+from datetime import UTC, date, datetime
+
+import pytest
+
+from portal.web.jinja import filters
+from tests.identity.pages import small_app
+
+
+@pytest.fixture
+def app(database, tmp_path):
+    return small_app(tmp_path)
+
+
+@pytest.fixture
+def reading(app):
+    """A page of a stranger whose browser asks for this language."""
+
+    def ask(tag):
+        context = app.test_request_context("/verify", headers={"Accept-Language": tag})
+        context.push()
+        contexts.append(context)
+
+    contexts = []
+    yield ask
+    for context in reversed(contexts):
+        context.pop()
+
+
+@pytest.mark.parametrize(
+    ("tag", "names", "html"),
+    [
+        (
+            "ja",
+            {"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"},
+            (
+                '<span class="name" lang="ja">髙橋映像株式会社</span> '
+                '<small class="name-other" lang="en">Takahashi Eizo Inc.</small>'
+            ),
+        ),
+        (
+            "en",
+            {"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"},
+            (
+                '<span class="name" lang="en">Takahashi Eizo Inc.</span> '
+                '<small class="name-other" lang="ja">髙橋映像株式会社</small>'
+            ),
+        ),
+        ("en", {"en": "Sora", "ja": "Sora"}, '<span class="name" lang="en">Sora</span>'),
+        ("ja", {"en": "Sora", "ja": "Sora"}, '<span class="name" lang="ja-Latn">Sora</span>'),
+        ("ja", {"ko": "주식회사 가상"}, '<span class="name" lang="ko">주식회사 가상</span>'),
+        (
+            "en",
+            {"ar": "شركة", "en": "Sharika"},
+            (
+                '<span class="name" lang="en">Sharika</span> '
+                '<small class="name-other" lang="ar" dir="rtl">شركة</small>'
+            ),
+        ),
+        ("en", {"en": "<b>A & B</b>"}, '<span class="name" lang="en">&lt;b&gt;A &amp; B&lt;/b&gt;</span>'),
+        ("en", {}, ""),
+        ("en", None, ""),
+    ],
+)
+def test_a_company_in_two_scripts(reading, tag, names, html):
+    reading(tag)
+    assert str(filters.company(names)) == html
+
+
+@pytest.mark.parametrize(
+    ("name", "html"),
+    [
+        ("水城 彩", '<span class="person" lang="ja">水城 彩</span>'),
+        ("Aya Mizuki", '<span class="person" lang="en">Aya Mizuki</span>'),
+        ("MIZUKI Aya", '<span class="person" lang="en">MIZUKI Aya</span>'),
+        ("홍길동", '<span class="person" lang="ko">홍길동</span>'),
+        ("<i>", '<span class="person" lang="en">&lt;i&gt;</span>'),
+        ("", ""),
+        (None, ""),
+    ],
+)
+def test_a_person_as_the_person_writes_it(reading, name, html):
+    reading("en")
+    assert str(filters.person(name)) == html
+
+
+def test_countries_and_categories(reading):
+    reading("ja")
+    assert [filters.country(code) for code in ("JP", "fr", "ZZ1")] == ["日本", "フランス", "ZZ1"]
+    assert [filters.category(one) for one in ("publishing", "出版", "人形劇")] == ["出版", "出版", "人形劇"]
+
+
+def test_the_same_in_english(reading):
+    reading("en")
+    assert filters.country("JP") == "Japan"
+    assert filters.category("出版") == "publishing"
+
+
+def test_times(reading):
+    reading("ja")
+    at = datetime(2026, 11, 26, 9, 30, tzinfo=UTC)
+    assert str(filters.when(at)) == (
+        '<time datetime="2026-11-26T09:30:00Z">2026年11月26日 18:30 <span class="zone">JST</span></time>'
+    )
+    assert str(filters.due(at)) == (
+        '<time datetime="2026-11-26T09:30:00Z">2026年11月26日（木）18:30 <span class="zone">JST</span></time>'
+    )
+    assert str(filters.when(date(2026, 11, 26))) == '<time datetime="2026-11-26">2026年11月26日</time>'
+    assert str(filters.when("2026-11-26", wanted="en")) == '<time datetime="2026-11-26">26 Nov 2026</time>'
+    assert "2026-10-01T03:04:05Z" in str(filters.when("2026-10-01T03:04:05Z"))
+    assert str(filters.when(None)) == "—"
+
+
+@pytest.mark.parametrize(
+    ("names", "wanted", "addressed"),
+    [
+        ({"en": "Prompt Pictures Inc."}, "ja", "Prompt Pictures Inc. 御中"),
+        ({"en": "Prompt Pictures Inc."}, "en", "Prompt Pictures Inc."),
+        ({"en": "P", "ja": "株式会社虚構"}, "ja", "株式会社虚構 御中"),
+        ({"en": "P"}, None, "P"),
+        (None, "ja", ""),
+    ],
+)
+def test_companies_addressed(reading, names, wanted, addressed):
+    reading("en")
+    assert filters.to_company(names, wanted) == addressed
+
+
+def test_a_person_addressed(reading):
+    reading("ja")
+    assert filters.to_person("水城 彩") == "水城 彩 様"
+
+
+@pytest.mark.parametrize(
+    ("tag", "name"),
+    [
+        ("en", "English"),
+        ("ja", "日本語"),
+        ("fr", "Français"),
+        ("zh-Hant", "中文 (繁體)"),
+        ("xx-yy-zz", "xx-yy-zz"),
+    ],
+)
+def test_a_language_calls_itself(tag, name):
+    assert filters.language_name(tag) == name
+
+
+@pytest.mark.parametrize(
+    ("language", "tag", "name"),
+    [("en", "ja", "Japanese"), ("ja", "en", "英語"), ("ja", "ja", "日本語"), ("en", "xx-yy-zz", "xx-yy-zz")],
+)
+def test_a_language_is_told_in_the_readers_words(reading, language, tag, name):
+    reading(language)
+    assert filters.language_in_words(tag) == name

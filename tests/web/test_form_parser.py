@@ -1,0 +1,74 @@
+"""Forms without files: read as everybody reads them, and quickly however they are made."""
+
+import time
+from urllib.parse import parse_qsl, quote_from_bytes, urlencode
+
+import pytest
+from flask import Flask, request
+from hypothesis import example, given
+from hypothesis import strategies as st
+from werkzeug.exceptions import BadRequest, RequestEntityTooLarge
+
+from portal.web.form_parser import MOST_FIELDS, SentRequest, fields
+
+PIECES = st.sampled_from(
+    [
+        b"%",
+        b"=",
+        b"&",
+        b"+",
+        b"%3D",
+        b"%26",
+        b"%0A",
+        b"%e3%81%82",
+        b"%FF",
+        b"\n",
+        b"a",
+        b"_",
+        b" ",
+        b"%2",
+        b"%%",
+    ]
+)
+
+
+@given(st.lists(PIECES, max_size=12).map(b"".join))
+@example(b"a=b=%3D\n=&%=1&=&c")
+def test_a_form_is_read_as_by_everybody(data):
+    assert list(fields(data)) == parse_qsl(data.decode(), keep_blank_values=True, errors="replace")
+
+
+@given(st.lists(st.tuples(st.text(), st.text()), max_size=4))
+def test_what_a_browser_writes_comes_back(pairs):
+    assert list(fields(urlencode(pairs).encode())) == [pair for pair in pairs if urlencode([pair]) != ""]
+
+
+@pytest.mark.parametrize("unit", [b"%28", b"%28a", b"%E3%81%82", b"%FF", b"+", b"a"])
+def test_eight_million_bytes_are_read_at_once(unit):
+    begun = time.process_time()
+    ((name, value),) = fields(b"a=" + unit * (8_000_000 // len(unit)))
+    assert (name, len(value) > 800_000) == ("a", True)
+    assert (
+        time.process_time() - begun < 0.8
+    )  # measured on a busy machine: 0.5 s, and 2.7 s by Werkzeug's reader
+
+
+def test_what_no_browser_sends_is_refused():
+    for data, error in (
+        (b"a&" * MOST_FIELDS, RequestEntityTooLarge),
+        (b"a=" + b"%" * 200_000, BadRequest),
+    ):
+        with pytest.raises(error):
+            list(fields(data))
+
+
+def test_a_request_takes_no_more_than_its_limit():
+    app = Flask("small")
+    app.request_class = SentRequest
+    app.config["MAX_FORM_MEMORY_SIZE"] = 1_000
+    app.add_url_rule("/", view_func=lambda: str(len(request.form["a"])), methods=["POST"])
+    client = app.test_client()
+    for value, status in (("a" * 999, 200), ("あ" * 333, 200), ("あ" * 334, 413), ("a" * 4_000, 413)):
+        body = "a=" + quote_from_bytes(value.encode())
+        answer = client.post("/", data=body, content_type="application/x-www-form-urlencoded")
+        assert answer.status_code == status

@@ -1,0 +1,262 @@
+"""Identifiers: the vectors of the standards, and what a check character must catch."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from portal.works.fields.identifiers import (
+    WITHOUT_CHARACTER,
+    BadIdentifier,
+    Identifier,
+    Scheme,
+    Truth,
+    check,
+    recognise,
+)
+
+GOOD = [
+    ("isan", "0000-0001-8CFA-0000-I-0000-0000-K", "0000-0001-8CFA-0000-I-0000-0000-K", True),
+    ("isan", "ISAN 0000-0001-8CFA-0000", "0000-0001-8CFA-0000", False),
+    ("eidr", "10.5240/7EC7-228A-510A-053E-CBB8-J", "10.5240/7EC7-228A-510A-053E-CBB8-J", True),
+    ("eidr", "https://doi.org/10.5240/354b-4b1d-02aa-068e-cdfd-3", "10.5240/354B-4B1D-02AA-068E-CDFD-3", True),
+    ("eidr", "7791-8534-2C23-9030-8610-5", "10.5240/7791-8534-2C23-9030-8610-5", True),
+    ("isbn", "9784088725093", "978-4-08-872509-3", True),
+    ("isbn", "ISBN-13: 978-4-08-872509-3", "978-4-08-872509-3", True),
+    ("isbn", "４０８８７２５０９３", "978-4-08-872509-3", True),
+    ("issn", "0024-9319", "0024-9319", True),
+    ("ismn", "979-0-3452-4680-5", "979-0-3452-4680-5", True),
+    ("isrc", "JP-B92-08-12345", "JP-B92-08-12345", False),
+    ("isrc", "ISRC JP-B92-08-12345", "JP-B92-08-12345", False),
+    ("iswc", "T-034.524.680-1", "T-034.524.680-1", True),
+    ("iswc", "ISWC T9109402928", "T-910.940.292-8", True),
+    ("iswc", "T-061.239.697-0", "T-061.239.697-0", True),
+    ("grid", "A1-2425G-ABC1234002-M", "A1-2425G-ABC1234002-M", True),
+    ("isni", "0000 0001 2281 955X", "0000 0001 2281 955X", True),
+    ("doi", "doi:10.1000/ABC.123", "10.1000/abc.123", False),
+    ("gtin", "4912345678904", "4912345678904", True),
+    ("jasrac", "0A1-2345-6", "0A1-2345-6", False),
+    ("jasrac", "JASRACコード 01234567", "012-3456-7", False),
+    ("isan", "0000-0001-8CFA-0000-0000-0000", "0000-0001-8CFA-0000-0000-0000", False),
+    ("isrc", "NO-ABC-08-12345", "NO-ABC-08-12345", False),
+    ("isrc", "ISRC01234567", "IS-RC0-12-34567", False),
+    ("wikidata", "q42", "Q42", False),
+    ("ndl", "027321240", "027321240", False),
+    ("ndl", "000001887364", "000001887364", False),
+    ("jpno", "JP22674404", "22674404", False),
+    ("madb", "M1037106", "M1037106", False),
+    ("madb", "C1234", "C1234", False),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("scheme", "text", "value", "checked"), GOOD)
+def test_good_numbers_are_written_in_their_usual_form(scheme, text, value, checked):
+    assert check(scheme, text) == Identifier(Scheme(scheme), value, checked)
+
+
+@pytest.mark.parametrize(
+    ("scheme", "text"),
+    [
+        ("isan", "0000-0001-8CFA-0000-A-0000-0000-K"),
+        ("isan", "0000-0001-8CFA"),
+        ("eidr", "10.5240/7791-8534-2C23-9030-8610-6"),
+        ("eidr", "10.5240/7791"),
+        ("eidr", "10.9999/7791-8534-2C23-9030-8610-5"),
+        ("isbn", "9784088725094"),
+        ("isbn", "978408872509"),
+        ("issn", "0032147X"),
+        ("ismn", "979-0-3452-4680-6"),
+        ("isrc", "JP-B92-08-1234"),
+        ("iswc", "T-034.524.680-2"),
+        ("iswc", "T-304.524.680-1"),
+        ("iswc", "034.524.680-1"),
+        ("grid", "A1-2425G-ABC1234002-N"),
+        ("isni", "0000 0001 2281 9551"),
+        ("doi", "11.1000/abc"),
+        ("doi", "10.1000"),
+        ("gtin", "4912345678905"),
+        ("jasrac", "A1234567"),
+        ("jasrac", "0123456"),
+        ("isan", "0000-0001-8CFA-0000-I-0000-0000-L"),
+        ("wikidata", "P42"),
+        ("wikidata", "Q0"),
+        ("ndl", "1234567"),
+        ("jpno", "JP1234567"),
+        ("madb", "A1234"),
+        ("isbn", ""),
+        ("isbn", "9" * 5000),
+    ],
+)
+def test_bad_numbers_are_refused_with_a_sentence(scheme, text):
+    with pytest.raises(BadIdentifier) as refused:
+        check(scheme, text)
+    assert refused.value.sentence.render("en").endswith(".")
+
+
+def test_the_sentence_tells_form_from_check_character():
+    for scheme, text, words in (
+        ("iswc", "T-034.524.680-2", "check character"),
+        ("isbn", "9784088725094", "check character"),
+        ("isbn", "97840887250", "wrong length"),
+        ("doi", "hello", "form"),
+    ):
+        with pytest.raises(BadIdentifier, match=words):
+            check(scheme, text)
+
+
+@pytest.mark.parametrize(("scheme", "text", "value", "checked"), GOOD)
+def test_reading_the_written_form_again_changes_nothing(scheme, text, value, checked):
+    once = check(scheme, text)
+    assert check(scheme, once.value) == once
+    assert recognise(str(once)) == once
+
+
+WRITTEN = [
+    ("isbn", "ISBN978-4-08-872509-3", "978-4-08-872509-3"),
+    ("isbn", "ＩＳＢＮ：９７８－４－０８－８７２５０９－３", "978-4-08-872509-3"),
+    ("isbn", "ISBN13 9784088725093", "978-4-08-872509-3"),
+    ("isbn", "ISBN（13桁）：9784088725093", "978-4-08-872509-3"),
+    ("isbn", "ISBN-10 4-08-872509-3", "978-4-08-872509-3"),
+    ("isbn", "ISBNコード：4088725093", "978-4-08-872509-3"),
+    ("isbn", "4-08-872509-3", "978-4-08-872509-3"),
+    ("isbn", "978-4-08-872509-3(上)", "978-4-08-872509-3"),
+    ("isbn", "ISBN 978-4-08-872509-3 （第2巻）", "978-4-08-872509-3"),
+    ("isbn", "978-4-08-872509-3【2009年版】", "978-4-08-872509-3"),
+    ("isbn", "ISBN978-4-08-872509-3 C9979 ¥400E", "978-4-08-872509-3"),
+    ("isbn", "978–4–08–872509–3", "978-4-08-872509-3"),
+    ("isbn", "9784088725093.0", "978-4-08-872509-3"),
+    ("isbn", "urn:isbn:9784088725093", "978-4-08-872509-3"),
+    ("gtin", "4912345678904.0", "4912345678904"),
+    ("gtin", "JANコード：4912345678904", "4912345678904"),
+    ("gtin", "EAN-13 4912345678904", "4912345678904"),
+    ("isrc", "ISRC NO-ABC-08-12345", "NO-ABC-08-12345"),
+    ("isrc", "ISRC ID-ABC-08-12345", "ID-ABC-08-12345"),
+    ("isrc", "ISRC No. JP-B92-08-12345", "JP-B92-08-12345"),
+    ("isrc", "ISRC No JPB920812345", "JP-B92-08-12345"),
+    ("isrc", "ISRC NO ABC 08 12345", "NO-ABC-08-12345"),
+    ("iswc", "T-061.239.697.0", "T-061.239.697-0"),
+    ("isrc", "ＩＳＲＣ０１２３４５６７", "IS-RC0-12-34567"),
+    ("jasrac", "JASRAC作品コード：0A1-2345-6", "0A1-2345-6"),
+    ("isni", "https://isni.org/isni/000000012281955X", "0000 0001 2281 955X"),
+    ("issn", "https://portal.issn.org/resource/ISSN/0024-9319", "0024-9319"),
+    ("doi", "https://doi.org/10.1000/a(b)", "10.1000/a(b)"),
+    ("wikidata", "https://www.wikidata.org/wiki/Q42#P31", "Q42"),
+    ("wikidata", "http://www.wikidata.org/entity/Q42", "Q42"),
+    ("wikidata", "Wikidata ID: Q42", "Q42"),
+    ("ndl", "https://id.ndl.go.jp/bib/027321240", "027321240"),
+    ("ndl", "https://ndlsearch.ndl.go.jp/books/R100000002-I027321240", "027321240"),
+    ("ndl", "https://iss.ndl.go.jp/books/R100000002-I000001887364-00", "000001887364"),
+    ("ndl", "国立国会図書館書誌ID：027321240", "027321240"),
+    ("jpno", "全国書誌番号:22674404", "22674404"),
+    ("jpno", "https://id.ndl.go.jp/jpno/22674404", "22674404"),
+    ("madb", "https://mediaarts-db.artmuseums.go.jp/id/C1234?display=all", "C1234"),
+    ("madb", "https://mediaarts-db.bunka.go.jp/id/M1037106/", "M1037106"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("scheme", "text", "value"), WRITTEN)
+def test_numbers_are_understood_as_people_write_them(scheme, text, value):
+    assert check(scheme, text).value == value
+    if Scheme(scheme).value in text.casefold() or "://" in text:
+        assert recognise(text) == check(scheme, text)
+
+
+@pytest.mark.parametrize("text", ["978-4-08-872509-3(978-4-08-872510-9)", "978-4-08-872509-3(上", "(上)"])
+def test_brackets_that_may_hide_another_number_are_no_note(text):
+    with pytest.raises(BadIdentifier):
+        check("isbn", text)
+
+
+def test_a_number_that_a_spreadsheet_has_shortened_is_named_as_such():
+    with pytest.raises(BadIdentifier, match="spreadsheet"):
+        check("isbn", "9.78409E+12")
+
+
+def test_the_two_numbers_of_the_national_library_are_told_by_their_length():
+    assert check("ndl", "JP22674404") == check("jpno", "22674404")
+    assert check("jpno", "027321240") == check("ndl", "027321240")
+
+
+@pytest.mark.parametrize(
+    ("scheme", "text", "truth"),
+    [
+        ("isbn", "9784088725093", Truth.fits),
+        ("isan", "0000-0001-8CFA-0000-I", Truth.fits),
+        ("isan", "0000-0001-8CFA-0000", Truth.not_written),
+        ("isrc", "JP-B92-08-12345", Truth.no_character),
+        ("wikidata", "Q42", Truth.no_character),
+    ],
+)
+def test_three_truths_are_told_apart(scheme, text, truth):
+    assert check(scheme, text).truth is truth
+
+
+def test_every_truth_has_words_of_its_own():
+    assert len({truth.words.render("en") for truth in Truth}) == len(Truth)
+
+
+def test_a_scheme_without_check_character_never_says_that_one_fits():
+    for scheme, text, _, checked in GOOD:
+        assert not (checked and Scheme(scheme) in WITHOUT_CHARACTER)
+        assert check(scheme, text).truth is not Truth.not_written or scheme == "isan"
+
+
+@pytest.mark.parametrize(
+    ("scheme", "text", "link"),
+    [
+        ("doi", "10.1000/a", "https://doi.org/10.1000/a"),
+        ("doi", '10.1000/a"><b>?#%', "https://doi.org/10.1000/a%22%3E%3Cb%3E%3F%23%25"),
+        ("eidr", "7791-8534-2C23-9030-8610-5", "https://doi.org/10.5240/7791-8534-2C23-9030-8610-5"),
+        ("isni", "000000012281955X", "https://isni.org/isni/000000012281955X"),
+        ("issn", "00249319", "https://portal.issn.org/resource/ISSN/0024-9319"),
+        ("wikidata", "Q42", "https://www.wikidata.org/wiki/Q42"),
+        ("ndl", "027321240", "https://id.ndl.go.jp/bib/027321240"),
+        ("jpno", "22674404", "https://id.ndl.go.jp/jpno/22674404"),
+        ("madb", "M1037106", "https://mediaarts-db.artmuseums.go.jp/id/M1037106"),
+        ("isbn", "9784088725093", ""),
+    ],
+)
+def test_a_number_leads_to_where_it_may_be_looked_up(scheme, text, link):
+    found = check(scheme, text)
+    assert found.link == link
+    if link and scheme != "doi":
+        assert recognise(link) == found
+
+
+def test_spellings_of_one_number_share_a_key():
+    assert check("isbn", "4088725093").key == check("isbn", "978-4-08-872509-3").key
+    assert (
+        check("isan", "0000-0001-8CFA-0000-I-0000-0000-K").key
+        == check("isan", "0000-0001-8CFA-0000-0000-0000").key
+    )
+    assert check("doi", "10.1000/A-B").key != check("doi", "10.1000/AB").key
+
+
+@pytest.mark.parametrize("text", ["9784088725093", "somewhere", "ISBNX 1", "ISBN", ""])
+def test_a_number_must_say_what_it_is(text):
+    with pytest.raises(BadIdentifier):
+        recognise(text)
+
+
+@given(st.sampled_from(list(Scheme)), st.text(max_size=40))
+def test_any_text_is_accepted_or_refused_never_anything_else(scheme, text):
+    try:
+        found = check(scheme, text)
+    except BadIdentifier:
+        return
+    assert check(scheme, found.value) == found
+
+
+@pytest.mark.parametrize(
+    ("scheme", "text", "alphabet"),
+    [
+        ("isbn", "9784088725093", "0123456789"),
+        ("eidr", "7EC7228A510A053ECBB8J", "0123456789ABCDEF"),
+        ("issn", "00249319", "0123456789"),
+        ("isni", "000000012281955X", "0123456789"),
+    ],
+)
+def test_these_checks_catch_every_single_wrong_digit(scheme, text, alphabet):
+    for place in range(len(text) - 1):
+        for wrong in set(alphabet) - {text[place]}:
+            with pytest.raises(BadIdentifier):
+                check(scheme, text[:place] + wrong + text[place + 1 :])

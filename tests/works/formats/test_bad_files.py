@@ -1,0 +1,370 @@
+"""Bad and hostile files, each with a trait of its own: refused or reported with the right reason, at little cost.
+
+A hostile file may be small; what is bounded is what reading it takes, here and in the other process together.
+"""
+
+import gc
+import gzip
+import os
+import re
+import resource
+import struct
+import subprocess
+import time
+import zipfile
+import zlib
+from pathlib import Path
+
+import pytest
+
+from portal.lib.spreadsheets import workbook_reader
+from portal.lib.spreadsheets.reader import How
+from portal.works.formats.spreadsheet import ReadError, Wanted, read
+from tests.works.workbooks import (
+    BOOK,
+    BOOK_RELS,
+    CONTENT_TYPES,
+    HEAD,
+    RELS,
+    by_hand,
+    cell,
+    ods,
+    ods_sheet,
+    rows,
+    sheet,
+    zipped,
+)
+
+MOST_MEMORY = 100 << 10
+"""kB, beyond what either process has anyway."""
+MOST_SECONDS = 2.0
+"""Of computing, not of waiting: the machine may be busy."""
+
+GOOD = by_hand(rows(["Title", "Year"], ["A", "2001"], ["B", "2002"]))
+FAR = by_hand(HEAD + f'<row r="2">{cell("A1048576", "x")}</row>')
+TYPE = '<!DOCTYPE x [<!ENTITY a "aaaaaaaaaa"><!ENTITY b "&a;&a;&a;&a;&a;&a;&a;&a;">]>'
+OUTSIDE = '<!DOCTYPE x [<!ENTITY a SYSTEM "file:///etc/hostname">]>'
+
+
+def patched(data, old, new, count=-1):
+    assert old in data
+    return data.replace(old, new, count)
+
+
+def with_sizes(data, size):
+    """The file with parts that are said to unpack to *size* bytes, in both places where a ZIP file says so."""
+    out = bytearray(data)
+    for mark, place in ((b"PK\3\4", 22), (b"PK\1\2", 24)):
+        for found in re.finditer(re.escape(mark), data):
+            struct.pack_into("<L", out, found.start() + place, size)
+    return bytes(out)
+
+
+def over_one_another(data):
+    """The file with all its parts at the place of the first."""
+    out = bytearray(data)
+    for found in re.finditer(b"PK\1\2", data):
+        struct.pack_into("<L", out, found.start() + 42, 0)
+    return bytes(out)
+
+
+def in_a_program(text):
+    """A ZIP file of another kind, with a part of this name."""
+    return zipped({text: "<x/>", "[Content_Types].xml": CONTENT_TYPES})
+
+
+def strings(text, cells):
+    """A workbook that keeps a text once and shows it in many cells."""
+    body = "".join(f'<row r="{n}"><c r="A{n}" t="s"><v>0</v></c></row>' for n in range(1, cells))
+    links = BOOK_RELS.replace(
+        "</R",
+        '<Relationship Id="s" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/sharedStrings" '
+        'Target="sharedStrings.xml"/></R',
+    )
+    return by_hand(body, extra={"xl/sharedStrings.xml": text, "xl/_rels/workbook.xml.rels": links})
+
+
+def formula(text):
+    return by_hand(rows(["Title"]) + f'<row r="2"><c r="A2">{text}</c></row>')
+
+
+REPEATED = '<table:table-cell table:number-columns-repeated="{}" office:value-type="string"><text:p>{}</text:p></table:table-cell>'
+
+
+def open_rows(times, text):
+    return ods(
+        ods_sheet(["Title"], [text]).replace(
+            "<table:table-row>", f'<table:table-row table:number-rows-repeated="{times}">'
+        )
+    )
+
+
+REFUSED = {
+    # other kinds of files
+    "nothing": (b"", "empty"),
+    "only a mark": (b"\xef\xbb\xbf\r\n", "empty"),
+    "only spaces": (b"  \t \r\n  ", "empty"),
+    "only blank cells": (b",,,\n,,,\n", "empty"),
+    "only NULs": (b"\0" * 5_000, "empty"),
+    "old Excel, or a password": (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 600, "old Excel"),
+    "PDF": (b"%PDF-1.7\n1 0 obj", "PDF"),
+    "PNG": (b"\x89PNG\r\n\x1a\n\0\0", "picture"),
+    "JPEG": (b"\xff\xd8\xff\xe0\0\x10JFIF", "picture"),
+    "GIF": (b"GIF89a\1\0", "picture"),
+    "web page": (b"<html><table><tr><td>Title", "web page"),
+    "web page with its type": (b"\r\n<!DOCTYPE html><title>x", "web page"),
+    "web page called .xls": ("\ufeff<table border=1><tr><td>題名".encode(), "web page"),
+    "XML": (b"<?xml version='1.0'?><Workbook/>", "XML"),
+    "RTF": (b"{\\rtf1\\ansi Title}", "text document"),
+    "gzip": (gzip.compress(b"Title\nA\n"), "packed"),
+    "7-Zip": (b"7z\xbc\xaf\x27\x1c\0\4", "packed"),
+    "RAR": (b"Rar!\x1a\7\1\0", "packed"),
+    "binary noise": (bytes((n * n * 31 + n // 7) % 256 for n in range(5_000)), "cannot be read"),
+    "Word": (in_a_program("word/document.xml"), "not a workbook"),
+    "PowerPoint": (in_a_program("ppt/presentation.xml"), "not a workbook"),
+    "a program in Java": (zipped({"META-INF/MANIFEST.MF": "Main-Class: x"}), "not a workbook"),
+    "a book": (zipped({"mimetype": "application/epub+zip", "content.opf": "<x/>"}), "not a workbook"),
+    "a packed table": (zipped({"works.csv": "Title\nA\n"}), "not a workbook"),
+    "a packed workbook": (zipped({"works.xlsx": GOOD}), "not a workbook"),
+    "binary Excel": (zipped({"[Content_Types].xml": CONTENT_TYPES, "xl/workbook.bin": "x"}), "xlsb"),
+    "OpenDocument text": (ods(ods_sheet(["Title"], ["A"]), kind="application/vnd.oasis.opendocument.text"), "not a workbook"),
+    # text that cannot be read
+    "only names of columns": (b"Title,Year\n", "no row below"),
+    "quotation mark never closed": (b'Title\nA\n"B\nC\n', "line 3 a quotation mark"),
+    "quotation mark in the middle": (b'Title\nA\n"B" C\nD\n', "stands alone"),
+    "damaged UTF-8": ("題名\nあ".encode() + b"\xff\xfe\xfd\x80", "line 2 cannot be read"),
+    "cut in the middle of a character": ("題名\n霧".encode()[:-1], "cannot be read"),
+    "half of a pair in UTF-16": (b"\xff\xfeT\0\n\0\0\xd8A\0", "line 2 cannot be read"),
+    "odd length in UTF-16": (b"\xff\xfeT\0\n\0A", "cannot be read"),
+    "gigantic cell": (b"Title\n" + b"A" * 200_000, "quotation mark"),
+    "gigantic quoted cell": (b'Title\n"' + b"A\n" * 100_000 + b'"', "quotation mark"),
+    "too many rows": (b"Title\n" + b"A\n" * 100_201, "more than 100000 rows"),
+    "too many blank lines": (b"Title\n" + b"\n" * 3_000_000 + b"A\n", "more than 100000 rows"),
+    "too many cells in a line": (b"Title\n" + b"," * 300 + b"A\n", "Line 2 has more than 256 cells"),
+    "millions of cells in a line": (b"Title\n" + b"A," * 5_000_000, "Line 2 has more than 256 cells"),
+    "one line that is far wider than all others": (b"A," * 250 + b"A\n" + b"A\n" * 50_000, "Line 1 has many more"),
+    # workbooks that are damaged or say what is not so
+    "a beginning and nothing else": (b"PK\x03\x04 and nothing else", "damaged"),
+    "an empty ZIP file": (zipped({}), "not a workbook"),
+    **{f"cut off after {part} %": (GOOD[: len(GOOD) * part // 100], "damaged") for part in (5, 25, 50, 75, 95, 99)},
+    "changed bytes": (patched(GOOD, GOOD[-900:-880], b"?" * 20), "damaged"),
+    "wrong check sum": (patched(GOOD, struct.pack("<L", zlib.crc32(BOOK.encode())), b"abcd"), "damaged"),
+    "sizes said too small": (with_sizes(GOOD, 10), "damaged"),
+    "sizes said too large": (with_sizes(GOOD, 100_000), "damaged"),
+    "sizes said gigantic": (with_sizes(GOOD, 0xFFFFFFF0), "unpacks to more"),
+    "parts over one another": (over_one_another(GOOD), "damaged"),
+    "an unusual way of packing": (zipped({"[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK}, zipfile.ZIP_LZMA), "damaged"),
+    "said to be encrypted": (patched(GOOD, b"PK\1\2\x14\x03\x14\0\0\0", b"PK\1\2\x14\x03\x14\0\1\0"), "password"),
+    "too many parts": (by_hand(extra={f"xl/p{n}.xml": "" for n in range(1_100)}), "too many parts"),
+    "two parts of one name": (by_hand(extra={"XL/worksheets/sheet1.xml": "<x/>"}), "two of the same name"),
+    "no list of sheets": (by_hand().replace(b"xl/workbook.xml", b"xl/notabook.xml"), "not a workbook"),
+    "a sheet that is not there": (by_hand().replace(b"xl/worksheets/sheet1.xml", b"xl/worksheets/sheet2.xml"), "content"),
+    "XML that does not end": (by_hand(sheet_xml="<worksheet><sheetData><row r='1'><c r='A1'><v>1</v>"), "damaged"),
+    "a list of sheets that does not end": (by_hand(extra={"xl/workbook.xml": BOOK[:-20]}), "damaged"),
+    "no content": (by_hand(""), "content"),
+    "blank rows without end": (by_hand("<row/>" * 100_200), "content"),
+    "only a hidden sheet": (by_hand(extra={"xl/workbook.xml": BOOK.replace("<sheet ", '<sheet state="hidden" ')}), "content"),
+    "only names of columns in a workbook": (by_hand(), "no row below"),
+    # workbooks that are made to do harm
+    "macros": (by_hand(extra={"xl/vbaProject.bin": b"x"}), "macros"),
+    "macros of old": (by_hand(extra={"xl/macrosheets/sheet1.xml": b"x"}), "macros"),
+    "links to other files": (by_hand(extra={"xl/externalLinks/externalLink1.xml": "<x/>"}), "links"),
+    "a formula that starts a program": (formula("<f>cmd|'/c calc'!A0</f><v>1</v>"), "links"),
+    "a formula without a value": (formula("<f>A1</f>"), "never worked out"),
+    "a formula with a blank value": (formula("<f>A1</f><v></v>"), "never worked out"),
+    "a formula with a blank value, shorter": (formula("<f>A1</f><v />"), "never worked out"),
+    "a shared formula without a value": (formula('<f t="shared" si="0"/>'), "never worked out"),
+    "a far row": (by_hand(HEAD + f'<row r="1048576">{cell("A1048576", "x")}</row>'), "below row 100000"),
+    "a far cell in a near row": (FAR, "below row 100000"),
+    "a far column": (by_hand(HEAD + f'<row r="2">{cell("XFD2", "x")}</row>'), "beyond column 256"),
+    "a far cell, other quotation marks": (by_hand(HEAD + "<row><c\n r = 'XFD1048576' t=\"str\"><v>x</v></c></row>"), "below row"),
+    "a far cell, small letters": (by_hand(HEAD + f'<row r="2">{cell("xfd1048576", "x")}</row>'), "below row"),
+    "a far cell behind a sign that ends no tag": (by_hand(HEAD + "<row><c a='>' r='A1048576'><v>1</v></c></row>"), "below row"),
+    "a far cell behind what looks like its place": (by_hand(HEAD + """<row><c a=' r="A1"' r='A1048576'><v>1</v></c></row>"""), "below row"),
+    "a far cell behind half an attribute": (by_hand(HEAD + "<row><c a r='A1048576'><v>1</v></c></row>"), "damaged"),
+    "a far cell whose number runs over": (by_hand(HEAD + "<row><c r='A4294967297'><v>1</v></c></row>"), "damaged"),
+    "a far cell, with a prefix": (by_hand(sheet_xml=sheet(HEAD + '<x:row><x:c r="A1048576"><x:v>1</x:v></x:c></x:row>')), "below row"),
+    "a far cell behind a long text": (by_hand(HEAD + f'<row r="2">{cell("A2", "x" * 1_048_000)}{cell("XFD1048576", "x")}</row>'), "below row"),
+    "a far cell in UTF-16": (by_hand(sheet_xml=sheet(f'<row r="2">{cell("XFD1048576", "x")}</row>').replace("UTF-8", "UTF-16")), "damaged"),
+    "a far cell behind a remark": (by_hand(HEAD + "<!-- <c a=' --><row r='2'><c r='A1048576'><v>1</v></c></row><!-- ' > -->"), "damaged"),
+    "a far row of cells that do not say where they are": (by_hand(HEAD + '<row r="1048576"><c><v>1</v></c></row>'), "below row"),
+    "a far row that is said long before its cell": (
+        zipped({
+            "[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK, "xl/_rels/workbook.xml.rels": BOOK_RELS,
+            "xl/worksheets/sheet1.xml": sheet(HEAD + f'<row r="1048576">{cell("A2", "x") * 500}<c><v>1</v></c></row>'),
+        }, zipfile.ZIP_STORED),
+        "below row",
+    ),
+    "cells that count on and on": (by_hand(f"<row>{'<c><v>1</v></c>' * 300}</row>"), "beyond column 256"),
+    "two cells far from one another": (by_hand(HEAD + f'<row r="2">{cell("IV99999", "x")}</row>'), "almost empty"),
+    "a text without end": (by_hand(sheet_xml=sheet(HEAD) + " " * 6_000_000), "damaged"),
+    "one long text in many cells": (strings(f"<sst><si><t>{'A' * 30_000}</t></si></sst>", 20_000), "too much memory"),
+    "one long text in many cells, hidden": (strings(f"<s:sst xmlns:s='x'><s:si ><s:t>{'A' * 30_000}</s:t></s:si></s:sst>", 20_000), "too much memory"),
+    "millions of blank texts": (strings(f"<sst>{'<si/>' * 2_100_000}</sst>", 3), "too much memory"),
+    "merged cells over one another": (
+        by_hand(sheet_xml=sheet(rows(["Title", "Year"], ["A", "1"])).replace("</w", '<mergeCells><mergeCell ref="A1:B2"/><mergeCell ref="A1:B2"/></mergeCells></w')),
+        "damaged",
+    ),
+    "an encoding that does not exist": (by_hand(extra={"xl/workbook.xml": BOOK.replace("UTF-8", "UTF-88")}), "damaged"),
+    "one long text merged over many rows": (
+        by_hand(sheet_xml=sheet(
+            rows(["Title"], ["A" * 30_000]) + "".join(f'<row r="{n}">{cell(f"B{n}", "x")}</row>' for n in range(3, 5_000))
+        ).replace("</w", '<mergeCells><mergeCell ref="A2:A5000"/></mergeCells></w')),
+        "too much memory",
+    ),
+    "words that stand for words, in the sheet": (by_hand(sheet_xml=TYPE + '<worksheet><sheetData><row r="1"><c r="A1" t="str"><v>&b;</v></c></row></sheetData></worksheet>'), "damaged"),
+    "words that stand for words, in the list of sheets": (by_hand(extra={"xl/workbook.xml": BOOK.replace("?>", "?>" + TYPE, 1)}), "damaged"),
+    "words that stand for a file": (by_hand(extra={"xl/_rels/workbook.xml.rels": BOOK_RELS.replace("?>", "?>" + OUTSIDE, 1)}), "damaged"),
+    # OpenDocument
+    "OpenDocument without content": (ods(ods_sheet()), "content"),
+    "OpenDocument with macros": (ods(ods_sheet(["Title"]), extra={"Basic/Standard/Module1.xml": "x"}), "macros"),
+    "OpenDocument with scripts": (ods(ods_sheet(["Title"]), extra={"Scripts/python/x.py": "x"}), "macros"),
+    "OpenDocument with a password": (ods("", extra={"META-INF/manifest.xml": "<manifest:encryption-data/>"}), "password"),
+    "OpenDocument with another file's sheet": (ods(ods_sheet(["Title"]).replace("<table:table-row>", '<table:table-source table:name="x"/><table:table-row>')), "links"),
+    "OpenDocument that reads a file": (ods(ods_sheet(["Title"], ["<table:table-cell table:formula=\"of:=['file:///x.ods'#$A.A1]\"/>"])), "links"),
+    "OpenDocument with a formula without a value": (ods(ods_sheet(["Title"], ['<table:table-cell table:formula="of:=[.A1]"/>'])), "never worked out"),
+    "OpenDocument with a row a million times": (open_rows(1_048_576, "A"), "below row 100000"),
+    "OpenDocument with a long row many times": (open_rows(50_000, "A" * 5_000), "too much memory"),
+    "OpenDocument with a cell 16,384 times": (ods(ods_sheet([REPEATED.format(16_384, "A")])), "beyond column 256"),
+    "OpenDocument with far too many cells": (open_rows(50_000, REPEATED.format(255, "A")), "too much memory"),
+    "OpenDocument with far too many repeated cells": (
+        ods(ods_sheet(["Title"]) + ods_sheet(*[[REPEATED.format(250, "A")]] * 16_200)), "too much memory"
+    ),
+    "OpenDocument that does not end": (ods(ods_sheet(["Title"])[:-20]), "damaged"),
+    "OpenDocument with words that stand for words": (zipped({"mimetype": "application/vnd.oasis.opendocument.spreadsheet", "content.xml": TYPE + "<x>&b;</x>"}), "damaged"),
+}  # fmt: skip
+
+
+@pytest.fixture
+def cost(monkeypatch):
+    """How many kB and seconds a reading takes, here and in the other process; nothing where nobody can tell."""
+    status = Path("/proc/self/status")
+    if not os.access("/proc/self/clear_refs", os.W_OK):  # only Linux tells a process its highest memory
+        return lambda reading: reading() or (0, 0.0)
+    monkeypatch.setattr(
+        workbook_reader,
+        "START",
+        workbook_reader.START.replace("sys.exit(main(sys.argv[2]))", "code = main(sys.argv[2])")
+        + "; sys.stderr.write(open('/proc/self/status').read()); sys.exit(code)",
+    )
+    others = []
+    run = subprocess.run
+
+    def watched(*args, **options):
+        done = run(*args, **options)
+        others.append(_kilobytes(done.stderr.decode(), "VmHWM") - IDLE)
+        return done
+
+    monkeypatch.setattr(workbook_reader.subprocess, "run", watched)
+
+    def measure(reading):
+        Path("/proc/self/clear_refs").write_text("5")  # forget the highest memory so far
+        before, begun = _kilobytes(status.read_text(), "VmRSS"), _seconds()
+        gc.disable()  # looking through all that earlier tests have left can take seconds
+        try:
+            reading()
+            return _kilobytes(status.read_text(), "VmHWM") - before + sum(others), _seconds() - begun
+        finally:
+            gc.enable()
+
+    return measure
+
+
+IDLE = 14_000
+"""kB that a process takes which reads nothing."""
+
+
+def _kilobytes(status, name):
+    return int(re.search(rf"{name}:\s+(\d+)", status)[1])
+
+
+def _seconds():
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return time.process_time() + children.ru_utime + children.ru_stime
+
+
+@pytest.mark.parametrize("trait", REFUSED)
+@pytest.mark.asvs("1.5.1", "5.2.1", "5.2.2", "5.2.3")
+def test_a_bad_file_is_refused_with_the_reason_at_little_cost(trait, cost):
+    data, reason = REFUSED[trait]
+
+    def reading():
+        with pytest.raises(ReadError, match=re.escape(reason)) as refused:
+            read(data)
+        assert refused.value.status == 422
+        assert "%(" not in str(refused.value)
+
+    memory, seconds = cost(reading)
+    for _ in range(3):  # whoever reads first in a process also loads typefaces and names of countries
+        if seconds >= MOST_SECONDS:
+            seconds = cost(reading)[1]
+    assert memory < MOST_MEMORY
+    assert seconds < MOST_SECONDS
+
+
+@pytest.mark.asvs("5.2.1", "15.2.2")
+def test_what_gets_past_the_guard_dies_alone(monkeypatch):
+    """The limits hold even if the guard knew nothing: the child dies, we get a sentence."""
+    blind = "from sandbox.main import main; from sandbox.sheet_bounds import Extent; Extent.look = lambda *_: None;"
+    assert "from sandbox.main import main;" in workbook_reader.START
+    monkeypatch.setattr(
+        workbook_reader, "START", workbook_reader.START.replace("from sandbox.main import main;", blind)
+    )
+    with pytest.raises(ReadError, match="memory"):
+        read(by_hand(HEAD + f'<row r="2">{cell("XFD1048576", "x")}</row>'))
+
+
+@pytest.mark.parametrize(
+    ("data", "how", "reason"),
+    [
+        ("題名\n霧\n".encode(), How("euc_jp"), "line 1 are not in the encoding euc_jp"),
+        (b"Title\nA\n\xff\n", How("utf-8"), "line 3 are not in the encoding utf-8"),
+        (b"Title\nA\n", How("nothing"), "No encoding"),
+        (b"Title\nA\n", How("zlib"), "No encoding"),
+        (b"Title\nA\n", How("punycode"), "No encoding"),
+        (b"Title\nA\n", How("xlsx"), "text, not a workbook"),
+        (b"Title\nA\n", How("", "ab"), "cannot part cells"),
+        (b"Title\nA\n", How("", '"'), "cannot part cells"),
+        (GOOD, How(sheet="Other"), "no sheet “Other” with any content. There is: Works"),
+        (GOOD, How(sheet="x" * 1_000_000), "no sheet"),
+        (GOOD, How("cp932"), "workbook, not text"),
+    ],
+)
+def test_what_somebody_says_may_not_fit(data, how, reason):
+    with pytest.raises(ReadError, match=reason):
+        read(data, wanted=Wanted(how))
+
+
+# --- rows -----------------------------------------------------------------------------------------
+
+HEADS = "Title,Kind,Year,ISBN,URL,Share,Rights from,Rights until,Territories,Co-owners"
+REPORTED = {
+    "no title": (",tv", "title is missing"),
+    "a bell": ("A\x07B", "invisible control characters"),
+    "a NUL": ("A\0B", "invisible control characters"),
+    "a title that turns the direction of what follows": ("gpj.\u202eexe", "invisible control characters"),
+    "a title that is turned by itself": ("A\u2066B", "invisible control characters"),
+    "a title that no typeface has": ("A\U0001f3f4B", "No typeface"),
+    "a title without end": ("A" * 501, "longer than 500"),
+    "an unknown kind": ("A,unheard of", "no kind of work"),
+    "a month too many": ("A,,2001-13", "no possible date"),
+    "a day too many": ("A,,2001-02-29", "no possible date"),
+    "a year that is none": ("A,,20x1", "is not a date"),
+    "a wrong check digit": ("A,,,9784088725094", "check"),
+    "an address that runs a program": ("A,,,,javascript:alert(1)", "no web address"),
+    "an address that is none": ("A,,,,catalogue", "no web address"),
+    "a share above the whole": ("A,,,,,150%", "no share"),
+    "rights that end before they begin": ("A,,,,,,2020,2019", "end before they begin"),
+    "an unknown country": ("A,,,,,,,,Atlantis", "no country"),
+    "co-owners with more than the whole": ("A,,,,,,,,,B [60%] | C [60%]", "more than 100 %"),
+    "more cells than columns": ("A,,,,,,,,,,more", "more cells than there are columns"),
+}
+
+
+@pytest.mark.parametrize("trait", REPORTED)
+def test_a_bad_row_is_reported_with_the_reason_and_the_others_are_read(trait):
+    row, reason = REPORTED[trait]
+    result = read(f"{HEADS}\nGood\n{row}\nGood too\n".encode())
+    assert [one.title for one in result.rows] == ["Good", "Good too"]
+    assert [problem.line for problem in result.problems] == [3]
+    assert reason in str(result.problems[0].sentence)

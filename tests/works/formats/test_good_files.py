@@ -1,0 +1,441 @@
+"""Good files as awkward as people have them, each with a trait of its own, are read right."""
+
+import datetime as dt
+import io
+
+import pytest
+import xlsxwriter
+
+from portal.lib.spreadsheets.reader import How
+from portal.works.fields.work import Kind
+from portal.works.formats.spreadsheet import SMALL_ROWS, Wanted, is_small, read
+from tests.works.workbooks import (
+    BOOK,
+    BOOK_RELS,
+    CONTENT_TYPES,
+    RELS,
+    by_hand,
+    cell,
+    ods,
+    ods_sheet,
+    rows,
+    sheet,
+    zipped,
+)
+
+TABLE = "題名,種別,初公表\n霧の灯台守,映画,2014-10-01\n銀河の旅人,漫画,1998\n"
+RIGHT = {
+    "title": ["霧の灯台守", "銀河の旅人"],
+    "kind": [Kind.film, Kind.manga],
+    "published": ["2014-10-01", "1998"],
+}
+CELLS = [line.split(",") for line in TABLE.split()]
+
+
+def check(data, expected, wanted=None):
+    """What is said of some fields is so, and no row is left out."""
+    result = read(data, wanted=wanted)
+    assert result.problems == ()
+    found = {"isbn": [[one.value.replace("-", "") for one in row.identifiers] for row in result.rows]}
+    found |= {name: list(column) for name, column in result.rows.fields.items()}
+    assert {name: found[name] for name in expected} == expected
+    return result
+
+
+# --- text -----------------------------------------------------------------------------------------
+
+TEXTS = {
+    "UTF-8": TABLE.encode(),
+    "UTF-8 with a mark": TABLE.encode("utf-8-sig"),
+    "UTF-16 of a spreadsheet program": TABLE.replace(",", "\t").encode("utf-16"),
+    "UTF-16, high bytes first": b"\xfe\xff" + TABLE.encode("utf-16-be"),
+    "UTF-16 without a mark": TABLE.encode("utf-16-le"),
+    "UTF-16, high bytes first, without a mark": TABLE.encode("utf-16-be"),
+    "Shift_JIS": TABLE.encode("cp932"),
+    "EUC-JP": TABLE.encode("euc_jp"),
+    "JIS of old mail": TABLE.encode("iso2022_jp"),
+    "semicolons": TABLE.replace(",", ";").encode(),
+    "tabs": TABLE.replace(",", "\t").encode(),
+    "bars": TABLE.replace(",", "|").encode(),
+    "a first line that says the separator": ("sep=;\r\n" + TABLE.replace(",", ";")).encode("utf-8-sig"),
+    "a separator nobody would guess, but said": ("sep=^\n" + TABLE.replace(",", "^")).encode(),
+    "line ends of Windows": TABLE.replace("\n", "\r\n").encode(),
+    "line ends of old Macintoshes": TABLE.replace("\n", "\r").encode(),
+    "no end of the last line": TABLE.strip().encode(),
+    "every cell in quotation marks": "\n".join(
+        ",".join(f'"{one}"' for one in line) for line in CELLS
+    ).encode(),
+    "titles and remarks above": f"作品一覧,,\n2026年度 法務部,,\n\n{TABLE}".encode("cp932"),
+    "one long remark above": f"この一覧は法務部が管理しています。変更は係まで。\n{TABLE}".encode(),
+    "blank rows at the end": f"{TABLE},,\n,,\n , ,\n\n\n".encode(),
+    "blank rows between": TABLE.replace("\n", "\n,,\n").encode(),
+    "blank columns at the end": TABLE.replace("\n", ",,,,\n").encode(),
+    "a blank column in front": "".join(f",{line}\n" for line in TABLE.split()).encode(),
+    "numbers of the rows in front": "".join(
+        f"{n or 'No.'},{line}\n" for n, line in enumerate(TABLE.split())
+    ).encode(),
+    "rows that end early": TABLE.replace("初公表", "初公表,備考,係").encode(),
+    "names of columns in two languages": TABLE.replace("題名,種別,初公表", "題名 / Title,種別 (Kind),初公表／First published").encode(),
+    "names of columns with a line break": TABLE.replace("種別", '"種別\n(選択)"').encode(),
+    "names of columns in full-width letters": TABLE.replace("題名,種別,初公表", "Ｔｉｔｌｅ,ＫＩＮＤ,Ｙｅａｒ").encode(),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("trait", TEXTS)
+def test_text(trait):
+    check(TEXTS[trait], RIGHT)
+
+
+OTHER_TEXTS = {
+    "a line break inside a title": ('Title,Year\n"One\nTwo",2001\n', {"title": ["One Two"], "line": [2]}),
+    "separators and quotation marks inside a title": ('Title,Year\n"A; B, ""C""",2001\n', {"title": ['A; B, "C"']}),
+    "no names of columns": (
+        "霧の灯台守,2014-10-01,映画\n銀河の旅人,1998-04-01,漫画\n夜明けの王,2001-02-03,漫画\n",
+        {"title": ["霧の灯台守", "銀河の旅人", "夜明けの王"], "published": ["2014-10-01", "1998-04-01", "2001-02-03"]},
+    ),
+    "only titles": ("霧の灯台守\n銀河の旅人\n", {"title": ["霧の灯台守", "銀河の旅人"]}),
+    "names of columns that say nothing": (
+        "項目1,項目2,題名\n978-4-08-872509-3,https://c.example/1,霧\n9784088725093,https://c.example/2,星\n",
+        {"title": ["霧", "星"], "isbn": [["9784088725093"]] * 2, "url": ["https://c.example/1", "https://c.example/2"]},
+    ),
+    "formulas kept as text by an apostrophe": ("Title\n'=SUM(1)\n'+81\n'-5\n'@x\n", {"title": ["=SUM(1)", "+81", "-5", "@x"]}),
+    "numbers that are titles": ("Title,Year\n1984,1984\n2001,1968\n", {"title": ["1984", "2001"]}),
+    "a title of 500 characters": (f"Title\n{'霧' * 500}\nB\n", {"title": ["霧" * 500, "B"]}),
+    "spaces of all kinds around and inside": ("Title\n　霧の　灯台守 \nB\u00a0 C\n", {"title": ["霧の 灯台守", "B C"]}),
+    "rare forms of kanji": ("題名\n髙橋と𠮷田\n﨑の神\n", {"title": ["髙橋と𠮷田", "﨑の神"]}),
+    "scripts of the world": (
+        "Title\nЛуна\nΣελήνη\nירח\nقمر\n달빛\nพระจันทร์\nTrăng\n月亮\n",
+        {"title": ["Луна", "Σελήνη", "ירח", "قمر", "달빛", "พระจันทร์", "Trăng", "月亮"]},
+    ),
+    "half-width kana": ("題名,ヨミ\nネコ町,ﾈｺﾏﾁ\nイヌ町,ｲﾇﾏﾁ\n", {"reading": ["ﾈｺﾏﾁ", "ｲﾇﾏﾁ"]}),
+    "an ISBN with hyphens, without, in full width, with ten digits": (
+        "Title,ISBN\nA,978-4-08-872509-3\nB,9784088725093\nC,９７８４０８８７２５０９３\nD,4-08-872509-3\n",
+        {"isbn": [["9784088725093"]] * 4},
+    ),
+    "two numbers in one cell": ('Title,ISBN\nA,"9784088725093; 978-4-08-872510-9"\n', {"title": ["A"]}),
+    "co-owners parted by bars": (
+        "題名,製作委員会\n霧,霧島映像株式会社|Example Co., Ltd.\n".replace("Co., Ltd.", "GmbH"),
+        {"title": ["霧"]},
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("trait", OTHER_TEXTS)
+def test_other_text(trait):
+    text, expected = OTHER_TEXTS[trait]
+    check(text.encode(), expected)
+
+
+def test_a_european_file_in_its_own_encoding():
+    text = "Titre;Title\n1;Le Phare aux oiseaux étoilés\n2;À la lumière de l'été\n3;Garçon brûlé\n"
+    check(
+        text.encode("cp1252"),
+        {"title": ["Le Phare aux oiseaux étoilés", "À la lumière de l'été", "Garçon brûlé"]},
+    )
+
+
+@pytest.mark.parametrize(
+    ("data", "how"),
+    [
+        ("题名,Title\n1,달빛\n2,별\n".encode("gb18030"), How("gb18030")),
+        (TABLE.encode("cp932"), How("cp932", ",")),
+        (TABLE.encode(), How("", ",")),
+    ],
+)
+def test_what_somebody_says_counts(data, how):
+    result = read(data, wanted=Wanted(how))
+    assert (result.how.encoding or how.encoding, result.how.separator) == (how.encoding or "utf-8", ",")
+    assert not result.problems
+
+
+# --- dates ----------------------------------------------------------------------------------------
+
+DATES = {
+    "2014-10-01": "2014-10-01", "2014/10/1": "2014-10-01", "2014.10.1": "2014-10-01", "2014年10月1日": "2014-10-01",
+    "2014‐10‐01": "2014-10-01",
+    "２０１４年１０月": "2014-10", "20141001": "2014-10-01", "2014-10-01 00:00:00": "2014-10-01", "41913": "2014-10-01",
+    "昭和元年": "1926", "昭和64年1月7日": "1989-01-07", "平成元年1月8日": "1989-01-08", "平成26年４月": "2014-04",
+    "令和元年5月": "2019-05", "令和２年": "2020", "S39.10.10": "1964-10-10", "H26/4/1": "2014-04-01", "R6.1.1": "2024-01-01",
+    "大正12年": "1923", "明治45年": "1912", "1998年": "1998",
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("given", DATES)
+def test_dates(given):
+    check(f"題名,初公表\n霧,{given}\n".encode("cp932"), {"published": [DATES[given]]})
+
+
+# --- XLSX -----------------------------------------------------------------------------------------
+
+
+def by_program(write, **options):
+    """A workbook that *write* fills."""
+    out = io.BytesIO()
+    with xlsxwriter.Workbook(out, {"in_memory": True, **options}) as book:
+        write(book)
+    return out.getvalue()
+
+
+def a_cover(book):
+    cover, works = book.add_worksheet("表紙"), book.add_worksheet("作品")
+    cover.write(2, 1, "作品一覧")
+    cover.write_row(4, 1, ["会社名", "霧島映像株式会社"])
+    cover.write_row(5, 1, ["作成日", "2026年4月"])
+    for number, line in enumerate(CELLS):
+        works.write_row(number, 0, line)
+
+
+def names_in_two_rows(book):
+    page = book.add_worksheet()
+    page.merge_range("A1:B1", "題名", None)
+    page.merge_range("C1:C2", "種別", None)
+    page.merge_range("D1:D2", "初公表", None)
+    page.write_row("A2", ["日本語", "英語"])
+    page.write_row("A3", ["霧の灯台守", "Keeper of the Mist", "映画", "2014-10-01"])
+    page.write_row("A4", ["銀河の旅人", "Galaxy Traveller", "漫画", "1998"])
+
+
+def all_names_over_two_rows(book):
+    page = book.add_worksheet()
+    for place, name in enumerate(CELLS[0]):
+        page.merge_range(0, place, 1, place, name, None)
+    for number, line in enumerate(CELLS[1:], start=2):
+        page.write_row(number, 0, line)
+
+
+def one_cell_for_several_works(book):
+    page = book.add_worksheet()
+    page.write_row("A1", CELLS[0])
+    page.write_column("A2", ["霧の灯台守", "銀河の旅人"])
+    page.merge_range("B2:B3", "漫画", None)
+    page.merge_range("C2:C3", "1998", None)
+
+
+def a_title_over_all_columns(book):
+    page = book.add_worksheet()
+    page.merge_range("A1:C1", "作品", None)
+    for number, line in enumerate(CELLS, start=2):
+        page.write_row(number, 0, line)
+
+
+def dates_and_numbers(book):
+    page = book.add_worksheet()
+    page.write_row("A1", ["題名", "種別", "初公表", "ISBN"])
+    page.write_row("A2", ["霧の灯台守", "映画", "", 9784088725093])
+    page.write_datetime("C2", dt.datetime(2014, 10, 1), book.add_format({"num_format": 'ggge"年"m"月"d"日"'}))
+    page.write_row("A3", ["銀河の旅人", "漫画", 1998, "978-4-08-872509-3"])
+
+
+def letters_of_several_kinds(book):
+    page = book.add_worksheet()
+    page.write_row("A1", CELLS[0])
+    page.write_rich_string("A2", "霧の", book.add_format({"bold": True}), "灯台守")
+    page.write_row("B2", ["映画", "2014-10-01"])
+    page.write_row("A3", CELLS[2])
+
+
+def formulas_that_were_worked_out(book):
+    page = book.add_worksheet()
+    page.write_row("A1", CELLS[0])
+    page.write_row("A2", ["", *CELLS[1][1:]])
+    page.write_formula("A2", '="霧の"&"灯台守"', None, "霧の灯台守")
+    page.write_formula("D2", 'Sheet1!A2&" | "&Sheet1!B2', None, "霧の灯台守 | 映画")
+    page.write_formula("E2", 'IF(A2="","x","")', None, "")
+    page.write_row("A3", CELLS[2])
+
+
+def far_styles_and_a_picture(book):
+    page = book.add_worksheet()
+    page.set_column(0, 16383, 20, book.add_format({"bold": True}))
+    page.conditional_format("A1:C9", {"type": "no_blanks", "format": book.add_format({"bold": True})})
+    page.autofilter("A1:C3")
+    page.write_comment("A2", "題名を確認")
+    book.add_chartsheet("グラフ").set_chart(_chart(book))
+    for number, line in enumerate(CELLS):
+        page.write_row(number, 0, line)
+
+
+def _chart(book):
+    chart = book.add_chart({"type": "column"})
+    chart.add_series({"values": "=Sheet1!$C$2:$C$3"})
+    return chart
+
+
+BY_PROGRAM = [
+    a_cover, names_in_two_rows, all_names_over_two_rows, one_cell_for_several_works, a_title_over_all_columns,
+    dates_and_numbers, letters_of_several_kinds, formulas_that_were_worked_out, far_styles_and_a_picture,
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("write", BY_PROGRAM)
+def test_workbooks(write):
+    expected = RIGHT
+    if write is one_cell_for_several_works:
+        expected = {"title": RIGHT["title"], "kind": [Kind.manga] * 2, "published": ["1998"] * 2}
+    check(by_program(write), expected)
+
+
+def test_names_over_two_rows_are_one_name():
+    titles = {"title_ja": RIGHT["title"], "title_en": ["Keeper of the Mist", "Galaxy Traveller"]}
+    check(by_program(names_in_two_rows), titles)
+
+
+def test_numbers_of_a_workbook_are_as_people_see_them():
+    result = check(by_program(dates_and_numbers), {"isbn": [["9784088725093"]] * 2})
+    assert result.top[1] == ("霧の灯台守", "映画", "2014-10-01", "9784088725093")
+
+
+def test_codes_keep_the_zeros_that_their_format_shows():
+    def write(book):
+        code = book.add_format({"num_format": "00000"})
+        page = book.add_worksheet()
+        page.write_row("A1", ["作品番号", "題名", "初公表"])
+        for number, year in enumerate((1998, 2001), start=1):
+            page.write_number(number, 0, number * 12, code)
+            page.write_row(number, 1, ["霧", year])
+
+    check(by_program(write), {"code": ["00012", "00024"], "published": ["1998", "2001"]})
+
+
+def test_days_counted_from_1904():
+    check(by_program(dates_and_numbers, date_1904=True), RIGHT)
+
+
+def test_a_sheet_can_be_chosen_and_hidden_ones_are_not_offered():
+    def write(book):
+        for name in ("漫画", "下書き", "映画"):
+            page = book.add_worksheet(name)
+            page.write_column("A1", ["題名", name])
+        book.add_worksheet("空")
+        book.worksheets()[1].hide()
+
+    data = by_program(write)
+    assert check(data, {"title": ["漫画"]}).sheets == ("漫画", "映画")
+    assert check(data, {"title": ["映画"]}, Wanted(How(sheet="映画"))).how == How("xlsx", "", "映画")
+
+
+STRICT = {
+    "_rels/.rels": RELS, "xl/_rels/workbook.xml.rels": BOOK_RELS, "xl/workbook.xml": BOOK,
+}  # fmt: skip
+BY_HAND = {
+    "texts in the cells": by_hand(rows(*CELLS)),
+    "cells that do not say where they are": by_hand(
+        "".join(
+            "<row>" + "".join(cell("A1", text).replace(' r="A1"', "") for text in line) + "</row>" for line in CELLS
+        )
+    ),
+    "tags with a prefix": by_hand(
+        sheet_xml=sheet(rows(*CELLS)).replace("</", "</x:").replace("<w", "<x:w").replace("<s", "<x:s").replace("<r", "<x:r")
+        .replace("<c", "<x:c").replace("<i", "<x:i").replace("<t>", "<x:t>").replace("xmlns=", "xmlns:x=")
+    ),
+    "single quotation marks": by_hand(rows(*CELLS).replace('"', "'")),
+    "readings above the kanji": by_hand(
+        rows(*CELLS).replace("灯台守</t>", "灯台守</t><rPh sb='0' eb='1'><t>キリ</t></rPh>")
+    ),
+    "parts by other names": zipped(
+        {
+            "[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS.replace("workbook.xml", "workbook2.xml"),
+            "xl/workbook2.xml": BOOK, "xl/_rels/workbook2.xml.rels": BOOK_RELS.replace("worksheets/sheet1", "/xl/worksheets/a"),
+            "xl/worksheets/a.xml": sheet(rows(*CELLS)),
+        }
+    ),
+    "the strict form of the standard": zipped(
+        {
+            "[Content_Types].xml": CONTENT_TYPES, "xl/worksheets/sheet1.xml": sheet(rows(*CELLS)),
+            **{name: text.replace("http://schemas.openxmlformats.org/officeDocument/2006", "http://purl.oclc.org/ooxml/officeDocument")
+               for name, text in STRICT.items()},
+        }
+    ),
+    "names of parts as Windows writes paths": zipped(
+        {
+            name.replace("/", chr(92)): text
+            for name, text in {
+                "[Content_Types].xml": CONTENT_TYPES, **STRICT, "xl/worksheets/sheet1.xml": sheet(rows(*CELLS))
+            }.items()
+        }
+    ),
+    "not packed": zipped(
+        {"[Content_Types].xml": CONTENT_TYPES, **STRICT, "xl/worksheets/sheet1.xml": sheet(rows(*CELLS))}, 0
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("trait", BY_HAND)
+def test_workbooks_of_other_programs(trait):
+    check(BY_HAND[trait], RIGHT)
+
+
+def test_errors_of_a_sheet_are_seen():
+    error = '<row r="2"><c r="A2" t="e"><v>#REF!</v></c></row><row r="3"><c r="A3" s="0" t="e"><v>#N/A</v></c></row>'
+    check(by_hand(rows(["Title"]) + error), {"title": ["#REF!", "#N/A"]})
+
+
+# --- ODS ------------------------------------------------------------------------------------------
+
+LAST_ROWS = (
+    '<table:table-row table:number-rows-repeated="1048573"><table:table-cell table:number-columns-repeated="16384"/>'
+    "</table:table-row></table:table>"
+)
+HIDDEN = '<style:style style:name="ta2" style:family="table"><style:table-properties table:display="false"/></style:style>'
+COVERED = "<table:covered-table-cell/>"
+
+
+def spanning(text, down, right):
+    return (
+        f'<table:table-cell table:number-rows-spanned="{down}" table:number-columns-spanned="{right}">'
+        f"<text:p>{text}</text:p></table:table-cell>"
+    )
+
+
+OPEN = {
+    "texts": ods(ods_sheet(*CELLS)),
+    "a million blank rows at the end": ods(ods_sheet(*CELLS).replace("</table:table>", LAST_ROWS)),
+    "dates and numbers": ods(
+        ods_sheet(
+            CELLS[0],
+            [*CELLS[1][:2], '<table:table-cell office:value-type="date" office:date-value="2014-10-01"><text:p>26.10.1</text:p></table:table-cell>'],
+            [*CELLS[2][:2], '<table:table-cell office:value-type="float" office:value="1998"><text:p>1,998</text:p></table:table-cell>'],
+        )
+    ),
+    "a cover": ods(ods_sheet(["作品一覧"], ["会社名", "霧島映像"], name="表紙"), ods_sheet(*CELLS)),
+    "a hidden sheet": ods(ods_sheet(["題名", "a", "b"], name="旧", about='table:style-name="ta2"'), ods_sheet(*CELLS), styles=HIDDEN),
+    "a remark at a cell": ods(
+        ods_sheet(*CELLS).replace("<text:p>霧", "<office:annotation><text:p>確認</text:p></office:annotation><text:p>霧")
+    ),
+    "merged cells": ods(
+        ods_sheet(
+            [spanning("作品", 1, 3), COVERED, COVERED], [spanning(name, 2, 1) for name in CELLS[0]], [COVERED] * 3, *CELLS[1:]
+        )
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("trait", OPEN)
+def test_opendocument(trait):
+    assert check(OPEN[trait], RIGHT).how == How("ods", "", "Works")
+
+
+def test_a_long_list_is_no_small_file_in_opendocument_either():
+    assert is_small(OPEN["texts"])
+    assert not is_small(ods(ods_sheet(*[["霧"]] * (SMALL_ROWS + 2))))
+
+
+def test_opendocument_cells_of_several_works_and_codes():
+    number = '<table:table-cell office:value-type="float" office:value="12"><text:p>0012</text:p></table:table-cell>'
+    twice = '<table:table-cell table:number-columns-repeated="2" office:value-type="string"><text:p>霧<text:s/>の</text:p><text:p>守</text:p></table:table-cell>'
+    data = ods(
+        ods_sheet(
+            ["作品番号", "題名", "英題", "種別"],
+            [number, twice, spanning("漫画", 2, 1)],
+            [number, twice, COVERED],
+        )
+    )
+    check(
+        data,
+        {
+            "code": ["0012"] * 2,
+            "title": ["霧 の 守"] * 2,
+            "title_en": ["霧 の 守"] * 2,
+            "kind": [Kind.manga] * 2,
+        },
+    )

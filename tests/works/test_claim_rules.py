@@ -1,0 +1,155 @@
+"""Whose a work is that several list: by a table, and against a slow count of every right on every day everywhere."""
+
+from fractions import Fraction
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from portal.works.claim_rules import NOT_OURS, Answer, Excess, Own, Ruling, State, find, seen_by, too_much
+from portal.works.fields.territories import WORLD
+from portal.works.fields.work import Right, WorkRow
+
+ALL = tuple(Right)
+OURS = Answer(ours=True)
+
+
+def part(share, rights=(), territories=(), since="", until=""):
+    return Answer(True, Fraction(share), tuple(rights), tuple(territories), since, until)
+
+
+HALF = part("1/2")
+
+
+@pytest.mark.parametrize(
+    ("answers", "state", "owners"),
+    [
+        ({"a": None, "b": None}, State.waits, ""),
+        ({"a": OURS, "b": None}, State.waits, ""),
+        ({"a": OURS, "b": OURS}, State.joint, "ab"),
+        ({"a": HALF, "b": HALF}, State.joint, "ab"),
+        ({"a": HALF, "b": part("51/100")}, State.excess, ""),
+        ({"a": part(1), "b": OURS}, State.joint, "ab"),  # what is not said is no conflict
+        ({"a": part("1/3"), "b": part("1/3"), "c": part("1/3")}, State.joint, "abc"),
+        ({"a": part(1), "b": part(1), "c": None}, State.waits, ""),
+        ({"a": part(1), "b": NOT_OURS}, State.single, "a"),
+        ({"a": None, "b": NOT_OURS}, State.single, "a"),
+        ({"a": NOT_OURS, "b": NOT_OURS}, State.nobodys, ""),
+        ({"a": OURS, "b": NOT_OURS, "c": None}, State.waits, ""),
+        ({"a": part(1), "b": NOT_OURS, "c": part("1/100")}, State.excess, ""),
+        ({"a": part(1, [Right.adaptation]), "b": part(1, [Right.reproduction])}, State.joint, "ab"),
+        ({"a": part(1, territories=["JP"]), "b": part(1, territories=["FR"])}, State.joint, "ab"),
+        ({"a": part(1, territories=["JP"]), "b": part(1, territories=[WORLD])}, State.excess, ""),
+        ({"a": part(1, until="2015"), "b": part(1, since="2016")}, State.joint, "ab"),
+        ({"a": part(1, until="2016-03"), "b": part(1, since="2016-03-31")}, State.excess, ""),
+        ({"a": part(1, until="2016-03"), "b": part(1, since="2016-04-01")}, State.joint, "ab"),
+    ],
+)
+def test_what_comes_of_what_is_said(answers, state, owners):
+    found = find(answers)
+    assert (found.state, "".join(sorted(found.owners))) == (state, owners)
+    assert found.settled is (state not in {State.waits, State.excess})
+
+
+@pytest.mark.parametrize(
+    ("answers", "owners", "among", "expected"),
+    [
+        ({"a": None, "b": None}, "ab", "ab", "ab"),
+        ({"a": part(1), "b": part(1)}, "a", "ab", "a"),
+        ({"a": None, "b": None, "c": None}, "ab", "ab", ""),  # who came later was not heard
+        ({"a": None, "b": None, "c": NOT_OURS}, "ab", "ab", "ab"),
+        ({"a": None, "b": None}, "abc", "abc", "ab"),  # c does not list it any more
+        ({"a": NOT_OURS, "b": None}, "ab", "ab", "b"),  # nobody owns what he says is not his
+        ({"a": NOT_OURS, "b": None}, "a", "ab", "b"),
+        ({"a": NOT_OURS, "b": None, "c": None}, "a", "abc", ""),
+    ],
+)
+def test_what_staff_decided_holds_for_those_who_claimed_it_then(answers, owners, among, expected):
+    found = find(answers, Ruling(frozenset(owners), frozenset(among)))
+    assert "".join(sorted(found.owners)) == expected
+
+
+def test_where_it_is_too_much_is_said_shortly():
+    assert too_much([HALF, part("2/3")]) == (Excess(ALL, (WORLD,)),)
+    some = [part("2/3", [Right.adaptation], ["JP", "FR"]), part("1/2"), part("1/3", (), ["FR"])]
+    assert too_much(some) == (Excess((Right.adaptation,), ("FR", "JP")),)
+
+
+def test_a_member_is_told_of_its_own_part_only_and_not_where():
+    answers = {
+        "a": part("2/3", territories=["JP", "FR"]),
+        "b": part("2/3", territories=["FR", "KR"]),
+        "c": part("2/3", territories=["KR"]),
+        "d": part("1/3", territories=["US"]),
+        "e": OURS,
+        "f": NOT_OURS,
+    }
+    found = find(answers)
+    seen = {one: seen_by(one, answers, found) for one in answers}
+    assert seen == {
+        "a": Own.excess,
+        "b": Own.excess,
+        "c": Own.excess,
+        "d": Own.waits,
+        "e": Own.waits,
+        "f": Own.given_up,
+    }
+
+
+def test_how_a_title_stands_for_each():
+    def seen(answers, ruling=None):
+        found = find(answers, ruling)
+        return [seen_by(one, answers, found) for one in answers]
+
+    assert seen({"a": None, "b": OURS}) == [Own.asked, Own.waits]
+    assert seen({"a": OURS, "b": OURS}) == [Own.joint, Own.joint]
+    assert seen({"a": None, "b": NOT_OURS}) == [Own.single, Own.given_up]
+    assert seen({"a": None, "b": None}, Ruling(frozenset("a"), frozenset("ab"))) == [Own.single, Own.others]
+
+
+DAYS = ("", "2010", "2011", "2012")
+answers = st.builds(
+    Answer,
+    st.booleans(),
+    st.one_of(st.none(), st.fractions(Fraction(1, 6), 1, max_denominator=6)),
+    st.lists(st.sampled_from(ALL[:2]), unique=True).map(tuple),
+    st.one_of(st.just((WORLD,)), st.lists(st.sampled_from(["FR", "JP"]), unique=True).map(tuple)),
+    st.sampled_from(DAYS),
+    st.sampled_from(DAYS),
+)
+
+
+@given(st.lists(answers, max_size=4))
+def test_it_agrees_with_adding_up_everything(some):
+    def total(right, place, day):
+        return sum(
+            one.share or 0
+            for one in some
+            if one.ours
+            and (not one.rights or right in one.rights)
+            and (not one.territories or WORLD in one.territories or place in one.territories)
+            and one.since <= day
+            and (not one.until or day <= one.until)
+        )
+
+    slow = {
+        (right, place)
+        for right in Right
+        for place in ("FR", "JP", "KR")
+        if any(total(right, place, day) > 1 for day in DAYS)
+    }
+    found = {(right, place) for one in too_much(some) for right in one.rights for place in one.territories}
+    quick = {(r, p) for r, p in found if p != WORLD}
+    assert quick | {(r, p) for r, w in found if w == WORLD for p in ("FR", "JP", "KR")} == slow
+
+
+@given(answers)
+def test_an_answer_is_kept_whole(one):
+    assert Answer.from_json(one.as_json()) == one
+
+
+def test_the_list_gives_the_first_answer():
+    row = WorkRow(
+        "A", share=Fraction(1, 3), rights=(Right.adaptation,), territories=("JP",), since="2012", until="2030"
+    )
+    assert Answer.of(row) == part("1/3", [Right.adaptation], ["JP"], "2012", "2030")
