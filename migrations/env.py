@@ -2,8 +2,8 @@
 
 from alembic import context
 
-from portal.app import load_models
 from portal.db import Base
+from portal.models import load_models
 
 load_models()
 

@@ -8,8 +8,7 @@ import click
 from flask import Flask
 from flask.cli import ScriptInfo
 
-from portal import __version__, cli  # noqa: F401 - they register commands
-from portal.cli import api, auditor, backup, keys, sso  # noqa: F401 - they register commands
+from portal import __version__, cli
 from portal.core.paths import get_default_data_dir
 
 

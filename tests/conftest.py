@@ -1,8 +1,6 @@
 """What every test may ask for: a database of either kind, an act, the shared data, a running portal."""
 
-import importlib
 import os
-import pkgutil
 import shutil
 import signal
 import subprocess
@@ -18,10 +16,12 @@ from flask import Flask
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
-import portal
 from portal import db
 from portal.config import ROOT
-from portal.core.actor import Act, Proof, Role, new_id
+from portal.core.actor import Act, Proof
+from portal.core.ids import new_id
+from portal.core.permissions import Role
+from portal.models import load_models
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
 from tests.support.network import no_network  # noqa: F401 - autouse: no test reaches a network
@@ -90,13 +90,6 @@ class _ByFile(LoadFileScheduling):
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log) -> LoadFileScheduling | None:
     return _ByFile(config, log) if config.getvalue("dist") == "loadfile" else None
-
-
-def import_models() -> None:
-    """Load every room's tables, so that ``Base.metadata`` is whole."""
-    for module in pkgutil.walk_packages(portal.__path__, "portal."):
-        if module.name.endswith(".models"):
-            importlib.import_module(module.name)
 
 
 @pytest.fixture(autouse=True)
@@ -173,7 +166,7 @@ def postgres_cluster() -> Iterator[str]:
 @pytest.fixture(scope="session")
 def postgres_template(postgres_cluster: str) -> str:
     """A database with all tables, to be copied."""
-    import_models()
+    load_models()
     admin = sa.create_engine(postgres_cluster % "postgres", isolation_level="AUTOCOMMIT")
     with admin.connect() as connection:
         connection.exec_driver_sql("CREATE DATABASE tables")
@@ -186,7 +179,7 @@ def postgres_template(postgres_cluster: str) -> str:
 
 @pytest.fixture(scope="session")
 def sqlite_template(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    import_models()
+    load_models()
     path = tmp_path_factory.mktemp("template") / "tables.db"
     database = db.Database(f"sqlite:///{path}")
     with database.write.begin() as connection:

@@ -17,8 +17,9 @@ from portal.api.rest import tabular
 from portal.api.rest.operations import Operation
 from portal.api.rest.schemas import MOST
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.letters.installation import House
 from portal.tasks import service as tasks
 from portal.tasks.service import Ending, File, Onward, Progress, Step, Work

@@ -9,9 +9,10 @@ from wtforms.validators import InputRequired, Length, NumberRange, Optional
 from portal.api import exports
 from portal.api.rest import tabular
 from portal.api.rest.scopes import WORDS
-from portal.core.actor import Permission
+from portal.core.permissions import Permission
 from portal.members.forms.registry import CheckboxesField
-from portal.web.access import Form, ProofForm, language
+from portal.web.context import language
+from portal.web.forms import Form, ProofForm
 
 
 class RevokeForm(ProofForm):

@@ -29,7 +29,8 @@ from portal.core.actor import Act
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Forbidden, Problem, Refused, Stale
 from portal.core.i18n.messages import say
-from portal.web.access import current_act, public
+from portal.web.access import public
+from portal.web.context import current_act
 from portal.web.responses import as_file
 
 bp = Blueprint("v1", __name__)

@@ -21,12 +21,15 @@ from portal.api.v1 import GROUPS
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
 from portal.config import Settings
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded
 from portal.core.i18n.messages import say, say_n
+from portal.core.permissions import Permission
 from portal.dashboard import ical
-from portal.identity.views.login import keep_problems
-from portal.web.access import Form, current_act, public, route, speaking, whole_number
+from portal.identity.views.base import keep_problems
+from portal.web.access import public, route
+from portal.web.context import current_act, speaking
+from portal.web.forms import Form
+from portal.web.parameters import whole_number
 from portal.web.responses import done
 
 bp = Blueprint("api", __name__)

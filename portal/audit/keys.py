@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from portal.audit.signed_note import Checkpoint, NoteError, Signer, Verifier, open_checkpoint, sign_checkpoint
-from portal.core.actor import new_id
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
 
 REHEARSAL = "/rehearsal"
 """How the origin of a rehearsal's log ends."""

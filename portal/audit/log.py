@@ -35,10 +35,11 @@ from portal.audit.signed_note import (
     line_begins,
     open_checkpoint,
 )
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import canonical
 from portal.core.errors import Refused
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 
 __all__ = [
     "KEY_CHANGED", "MAX_BYTES", "Entry", "Inconsistent", "LogKey", "OpenEntry", "SignedCheckpoint", "append",

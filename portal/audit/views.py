@@ -26,11 +26,14 @@ from portal.audit import attestation, log
 from portal.audit.keys import LogKey
 from portal.audit.log import Entry, OpenEntry, SignedCheckpoint
 from portal.audit.models import LogEntry, LogNode
-from portal.core.actor import Act, Permission, system_act
+from portal.core.actor import Act, system_act
 from portal.core.digest import canonical
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import say
-from portal.web.access import current_act, public, route, whole_number
+from portal.core.permissions import Permission
+from portal.web.access import public, route
+from portal.web.context import current_act
+from portal.web.parameters import whole_number
 
 bp = Blueprint("audit", __name__)
 

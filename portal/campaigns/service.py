@@ -24,10 +24,12 @@ from portal.campaigns.models import (
     StageMove,
 )
 from portal.core import normalization
-from portal.core.actor import Act, Permission, Role, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.core.state_machine import move
 from portal.members import service as members
 from portal.members.names import OrderRule

@@ -7,23 +7,30 @@ from typing import Any
 
 from flask import Blueprint, render_template, request
 from flask.typing import ResponseReturnValue
-from flask_babel import lazy_gettext as _l
-from wtforms import SelectField, SelectMultipleField, StringField, TextAreaField
-from wtforms.validators import DataRequired, Length, Optional
-from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal import db
 from portal.campaigns import service
+from portal.campaigns.forms import (
+    AnswerForm,
+    AskForm,
+    CampaignForm,
+    InviteForm,
+    LeaveForm,
+    StageForm,
+)
 from portal.campaigns.models import STAGES, ParticipationState, Stage
 from portal.campaigns.service import STAGE_WORDS
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.members import names as member_names
 from portal.members import service as members
-from portal.web.access import Form, current_act, route, whole_number
+from portal.web.access import route
 from portal.web.components import tables
+from portal.web.context import current_act
+from portal.web.forms import Form
 from portal.web.jinja.filters import in_language
+from portal.web.parameters import whole_number
 from portal.web.responses import done
 
 bp = Blueprint("campaigns", __name__)
@@ -47,99 +54,6 @@ PARTICIPATION_WORDS: dict[ParticipationState, tuple[Sentence, str]] = {
     ParticipationState.declined: (say("does not take part"), "bad"),
     ParticipationState.left: (say("has left"), "plain"),
 }
-ORDER_WORDS: dict[str, Any] = {
-    "gojuon": _l("Japanese reading order (五十音順)"),
-    "alphabetical": _l("Alphabetical by Latin name"),
-    "category": _l("By category"),
-    "associations_first": _l("Associations first, then by reading"),
-}
-"""Labels of `portal.members.names.OrderRule`."""
-
-
-class CampaignForm(Form):
-    """A campaign's title, what it is about, and whom it addresses."""
-
-    title_en = StringField(_l("Title in English"), validators=[Optional(), Length(max=200)])
-    title_ja = StringField(_l("Title in Japanese"), validators=[Optional(), Length(max=200)])
-    summary_en = TextAreaField(_l("What it is about, in English"), validators=[Optional(), Length(max=4000)])
-    summary_ja = TextAreaField(_l("What it is about, in Japanese"), validators=[Optional(), Length(max=4000)])
-    addressee_en = StringField(
-        _l("Addressee: company, Latin letters"),
-        validators=[DataRequired(_l("Give the addressee’s name.")), Length(max=200)],
-    )
-    addressee_ja = StringField(
-        _l("Addressee: company, in Japanese"), validators=[Optional(), Length(max=200)]
-    )
-    office_en = StringField(_l("Addressee: office or department"), validators=[Optional(), Length(max=200)])
-    office_ja = StringField(
-        _l("Addressee: office or department, in Japanese"), validators=[Optional(), Length(max=200)]
-    )
-    person_en = StringField(_l("Addressee: person"), validators=[Optional(), Length(max=200)])
-    person_ja = StringField(_l("Addressee: person, in Japanese"), validators=[Optional(), Length(max=200)])
-    address = TextAreaField(
-        _l("Addressee: postal address, a line each"), validators=[Optional(), Length(max=1000)]
-    )
-    email = StringField(_l("Addressee: e-mail"), validators=[Optional(), Length(max=320)])
-    order_rule = SelectField(_l("Order in which the members are named"), choices=list(ORDER_WORDS.items()))
-
-    def values(self) -> dict[str, Any]:
-        """What the use cases take."""
-
-        def both(name: str) -> dict[str, str]:
-            texts = {code: (self[f"{name}_{code}"].data or "").strip() for code in ("en", "ja")}
-            return {code: text for code, text in texts.items() if text}
-
-        lines = [line.strip() for line in (self.address.data or "").splitlines() if line.strip()]
-        return {
-            "title": both("title"),
-            "summary": both("summary"),
-            "addressee": {
-                "names": both("addressee"),
-                "office": both("office") or None,
-                "person": both("person") or None,
-                "address": {"en": lines},
-                "email": (self.email.data or "").strip() or None,
-            },
-            "order_rule": self.order_rule.data,
-        }
-
-
-class InviteForm(Form):
-    """Which members of the registry are asked."""
-
-    members = SelectMultipleField(
-        _l("Members"),
-        option_widget=CheckboxInput(),
-        widget=ListWidget(prefix_label=False),
-        validators=[DataRequired(_l("Choose at least one member."))],
-    )
-
-
-class AskForm(Form):
-    """In which campaign members that are chosen already are asked to take part."""
-
-    campaign = SelectField(_l("Campaign"), validators=[DataRequired()])
-
-
-class AnswerForm(Form):
-    """A member's yes or no."""
-
-    reason = TextAreaField(
-        _l("Reason, if you do not take part (optional)"), validators=[Optional(), Length(max=2000)]
-    )
-
-
-class LeaveForm(Form):
-    """What a member says when it leaves; sent to the room above, which knows the open votes."""
-
-    reason = TextAreaField(_l("Reason (optional)"), validators=[Optional(), Length(max=2000)])
-
-
-class StageForm(Form):
-    """The next stage."""
-
-    stage = SelectField(_l("Next stage"))
-    reason = TextAreaField(_l("What moved it"), validators=[Optional(), Length(max=2000)])
 
 
 @route(bp, "/campaigns", Permission.campaign_read)

@@ -5,6 +5,7 @@ Command modules import feature code inside their functions, so that ``--help`` d
 
 from flask import Flask
 
+from portal.cli import api, auditor, backup, keys, sso
 from portal.cli.base import group, refuse_to_start
 from portal.cli.doctor import doctor
 from portal.cli.mail import bounces
@@ -22,11 +23,15 @@ from portal.cli.setup import init_
 from portal.cli.verify import verify, verify_receipt
 
 __all__ = [
+    "api",
+    "auditor",
+    "backup",
     "bounces",
     "doctor",
     "group",
     "init",
     "init_",
+    "keys",
     "person",
     "person_disable",
     "person_enable",
@@ -35,6 +40,7 @@ __all__ = [
     "rehearse",
     "sessions",
     "sessions_end",
+    "sso",
     "up",
     "verify",
     "verify_receipt",

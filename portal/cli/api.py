@@ -18,9 +18,9 @@ from urllib.parse import quote
 import click
 
 from portal.cli.base import exit_with_error, get_terminal_language, group
-from portal.core.actor import new_id
 from portal.core.errors import Refused
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
 
 if TYPE_CHECKING:
     from portal.api.client import Client

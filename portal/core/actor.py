@@ -5,46 +5,24 @@ One `Permission` enum and one `POLICY` table: routes, menus, use cases and the h
 
 from __future__ import annotations
 
-import os
-import time
 import unicodedata
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
 from portal.core.correlation import cause
 from portal.core.digest import digest_of
 from portal.core.errors import Forbidden, NotFound, ProofNeeded
-
-
-def new_id() -> str:
-    """A new identifier: a UUIDv7 (RFC 9562 §5.7) as 32 hexadecimal digits; later ones sort later.
-
-    Within a millisecond too: twelve bits hold its fraction (§6.2, method 3). It is no secret.
-    """
-    milliseconds, rest = divmod(time.time_ns(), 1_000_000)
-    random = int.from_bytes(os.urandom(8), "big")
-    value = (milliseconds & (1 << 48) - 1) << 80
-    value |= 0x7 << 76 | (rest * 4096 // 1_000_000) << 64
-    value |= 0b10 << 62 | random & (1 << 62) - 1
-    return f"{value:032x}"
-
-
-class Role(StrEnum):
-    """What a seat allows. The first four are a member's, the next five the association's."""
-
-    viewer = "viewer"
-    contributor = "contributor"
-    signatory = "signatory"
-    manager = "manager"
-    case_manager = "case_manager"
-    counsel = "counsel"
-    officer = "officer"
-    auditor = "auditor"
-    administrator = "administrator"
-    system = "system"
+from portal.core.ids import new_id
+from portal.core.permissions import (
+    OWN,
+    POLICY,
+    STAFF_ROLES,
+    Permission,
+    Role,
+)
 
 
 class FactorKind(StrEnum):
@@ -68,148 +46,6 @@ class Factor:
     kind: FactorKind
     at: datetime
     detail: Mapping[str, str] = field(default_factory=dict)
-
-
-MEMBER_ROLES: Final = frozenset({Role.viewer, Role.contributor, Role.signatory, Role.manager})
-STAFF_ROLES: Final = frozenset(
-    {Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator}
-)
-
-
-STRONG_ROLES: Final = STAFF_ROLES | {Role.signatory, Role.manager}
-"""Whoever has one of these signs in with two factors: they commit a company or decide who may."""
-
-
-class Permission(StrEnum):
-    """``room:thing:verb``."""
-
-    # identity
-    own_account_use = "identity:account:use"
-    session_end = "identity:session:end"
-    email_change = "identity:email:change"
-    person_manage = "identity:person:manage"
-    factor_change = "identity:factor:change"
-    provider_read = "identity:provider:read"
-    provider_manage = "identity:provider:manage"
-    link_change = "identity:link:change"
-    # errands
-    errand_use = "errands:errand:use"
-    # audit
-    log_read = "audit:log:read"
-    # notifications
-    messages_read = "notifications:message:read"
-    messages_repeat = "notifications:message:repeat"
-    # members
-    member_read = "members:member:read"
-    member_edit = "members:member:edit"
-    member_import = "members:member:import"
-    member_merge = "members:member:merge"
-    invitation_send = "members:invitation:send"
-    invitation_follow = "members:invitation:follow"
-    invitation_revoke = "members:invitation:revoke"
-    seat_read = "members:seat:read"
-    seat_manage = "members:seat:manage"
-    authority_read = "members:authority:read"
-    authority_claim = "members:authority:claim"
-    authority_verify = "members:authority:verify"
-    authority_withdraw = "members:authority:withdraw"
-    association_edit = "members:association:edit"
-    # campaigns
-    campaign_read = "campaigns:campaign:read"
-    campaign_create = "campaigns:campaign:create"
-    campaign_edit = "campaigns:campaign:edit"
-    campaign_invite = "campaigns:participation:invite"
-    campaign_answer = "campaigns:participation:answer"
-    campaign_leave = "campaigns:participation:leave"
-    stage_move = "campaigns:stage:move"
-    # works
-    works_read = "works:list:read"
-    works_upload = "works:list:upload"
-    works_edit = "works:row:edit"
-    works_submit = "works:list:submit"
-    works_accept = "works:list:accept"
-    works_return = "works:list:return"
-    claim_read = "works:claim:read"
-    claim_mark = "works:claim:mark"
-    claim_settle = "works:claim:settle"
-    # evidence
-    exhibit_read = "evidence:exhibit:read"
-    exhibit_add = "evidence:exhibit:add"
-    # drafting
-    letter_read = "drafting:letter:read"
-    letter_create = "drafting:letter:create"
-    letter_abandon = "drafting:letter:abandon"
-    text_edit = "drafting:text:edit"
-    revision_read = "drafting:revision:read"
-    revision_publish = "drafting:revision:publish"
-    reading_confirm = "drafting:reading:confirm"
-    comment_read = "drafting:comment:read"
-    comment_write = "drafting:comment:write"
-    comment_moderate = "drafting:comment:moderate"
-    proposal_decide = "drafting:proposal:decide"
-    wording_clear = "drafting:wording:clear"
-    clause_read = "drafting:clause:read"
-    clause_edit = "drafting:clause:edit"
-    clause_release = "drafting:clause:release"
-    # signoffs
-    round_read = "signoffs:round:read"
-    round_open = "signoffs:round:open"
-    round_close = "signoffs:round:close"
-    round_cancel = "signoffs:round:cancel"
-    round_change = "signoffs:round:change"
-    round_remind = "signoffs:round:remind"
-    signoff_read = "signoffs:signoff:read"
-    answer_prepare = "signoffs:answer:prepare"
-    answer_record = "signoffs:answer:record"
-    answer_confirm = "signoffs:answer:confirm"
-    heard_read = "signoffs:heard:read"
-    signoff_place = "signoffs:signoff:place"
-    signoff_withdraw = "signoffs:signoff:withdraw"
-    reservation_answer = "signoffs:reservation:answer"
-    reservation_lift = "signoffs:reservation:lift"
-    correction_propose = "signoffs:correction:propose"
-    correction_confirm = "signoffs:correction:confirm"
-    amendment_object = "signoffs:amendment:object"
-    countersignature_read = "signoffs:countersignature:read"
-    countersignature_place = "signoffs:countersignature:place"
-    countersignature_refuse = "signoffs:countersignature:refuse"
-    # letters
-    issue_read = "letters:issue:read"
-    letter_issue = "letters:letter:issue"
-    letter_publish = "letters:letter:publish"
-    letter_withdraw = "letters:letter:withdraw"
-    name_withdraw = "letters:name:withdraw"
-    record_read = "letters:record:read"
-    # correspondence
-    correspondence_read = "correspondence:delivery:read"
-    delivery_record = "correspondence:delivery:record"
-    response_record = "correspondence:response:record"
-    inquiry_raise = "correspondence:inquiry:raise"
-    inquiry_handle = "correspondence:inquiry:handle"
-    mandate_give = "correspondence:mandate:give"
-    # api
-    token_manage = "api:token:manage"  # noqa: S105 - a permission
-    webhook_manage = "api:webhook:manage"
-    webhook_replay = "api:webhook:replay"
-    table_export = "api:table:export"
-    calendar_subscribe = "api:calendar:subscribe"
-    # desk
-    desk_open = "desk:home:open"
-    board_read = "desk:board:read"
-    steps_read = "desk:steps:read"
-    search_use = "desk:search:use"
-
-
-@dataclass(frozen=True)
-class Rule:
-    """Which roles a permission needs (any of them), and how fresh the proof of identity must be."""
-
-    roles: frozenset[Role]
-    proof: timedelta | None = None
-
-
-FRESH: Final = timedelta(minutes=5)
-"""How old a proof of identity may be for acts that bind (DESIGN §3.1)."""
 
 
 def about_of(*parts: str | None) -> str:
@@ -249,148 +85,6 @@ class Proof:
     def covers(self, permission: Permission, about: str) -> bool:
         """Whether it was given for just this."""
         return self.permission is None or (self.permission is permission and self.about == about)
-
-
-_EVERYONE = MEMBER_ROLES | STAFF_ROLES
-_CASE = frozenset({Role.case_manager, Role.administrator})
-
-POLICY: dict[Permission, Rule] = {
-    # identity
-    Permission.own_account_use: Rule(_EVERYONE),
-    Permission.session_end: Rule(_EVERYONE, FRESH),
-    Permission.email_change: Rule(_EVERYONE, FRESH),
-    Permission.person_manage: Rule(frozenset({Role.administrator}), FRESH),
-    Permission.factor_change: Rule(_EVERYONE, FRESH),
-    Permission.provider_read: Rule(frozenset({Role.administrator, Role.case_manager, Role.auditor})),
-    Permission.provider_manage: Rule(frozenset({Role.administrator}), FRESH),
-    Permission.link_change: Rule(_EVERYONE, FRESH),
-    # errands: each person's own only
-    Permission.errand_use: Rule(_EVERYONE),
-    # audit
-    Permission.log_read: Rule(STAFF_ROLES),
-    # notifications
-    Permission.messages_read: Rule(frozenset({Role.administrator, Role.case_manager, Role.auditor})),
-    Permission.messages_repeat: Rule(frozenset({Role.administrator, Role.case_manager})),
-    # members
-    Permission.member_read: Rule(STAFF_ROLES),
-    Permission.member_edit: Rule(_CASE),
-    Permission.member_import: Rule(_CASE),
-    Permission.member_merge: Rule(_CASE, FRESH),
-    # An invitation grants the seat once it is accepted. Here and by `seat_manage` a person grants one.
-    Permission.invitation_send: Rule(_CASE | {Role.manager}, FRESH),
-    Permission.invitation_follow: Rule(_CASE | {Role.manager}),
-    Permission.invitation_revoke: Rule(_CASE | {Role.manager}),
-    Permission.seat_read: Rule(STAFF_ROLES | {Role.manager}),
-    Permission.seat_manage: Rule(_CASE | {Role.manager}, FRESH),
-    # of one's own seat, or as the member's manager or staff: `portal.members.seats.authority`
-    Permission.authority_read: Rule(_EVERYONE),
-    Permission.authority_claim: Rule(_CASE | {Role.manager}, FRESH),
-    Permission.authority_verify: Rule(_CASE, FRESH),
-    Permission.authority_withdraw: Rule(_CASE | {Role.manager}, FRESH),
-    Permission.association_edit: Rule(frozenset({Role.administrator})),
-    # campaigns
-    Permission.campaign_read: Rule(_EVERYONE),
-    Permission.campaign_create: Rule(_CASE),
-    Permission.campaign_edit: Rule(_CASE),
-    Permission.campaign_invite: Rule(_CASE),
-    Permission.campaign_answer: Rule(frozenset({Role.manager, Role.signatory})),
-    Permission.campaign_leave: Rule(frozenset({Role.manager, Role.signatory})),
-    Permission.stage_move: Rule(_CASE),
-    # works
-    Permission.works_read: Rule(_EVERYONE),
-    Permission.works_upload: Rule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    Permission.works_edit: Rule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    Permission.works_submit: Rule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    Permission.works_accept: Rule(_CASE),
-    Permission.works_return: Rule(_CASE),
-    Permission.claim_read: Rule(_EVERYONE),
-    # That a work is owned jointly is said by whoever may commit the company.
-    Permission.claim_mark: Rule(frozenset({Role.signatory, Role.manager})),
-    Permission.claim_settle: Rule(_CASE),
-    # evidence
-    Permission.exhibit_read: Rule(_EVERYONE),
-    Permission.exhibit_add: Rule(_CASE),
-    # drafting
-    Permission.letter_read: Rule(_EVERYONE),
-    Permission.letter_create: Rule(_CASE),
-    Permission.letter_abandon: Rule(_CASE),
-    Permission.text_edit: Rule(_CASE | {Role.counsel}),
-    Permission.revision_read: Rule(_EVERYONE),
-    Permission.revision_publish: Rule(_CASE),
-    Permission.reading_confirm: Rule(MEMBER_ROLES),
-    Permission.comment_read: Rule(_EVERYONE),
-    Permission.comment_write: Rule(
-        frozenset({Role.contributor, Role.signatory, Role.manager, Role.counsel}) | _CASE
-    ),
-    Permission.comment_moderate: Rule(_CASE | {Role.counsel}),
-    Permission.proposal_decide: Rule(_CASE | {Role.counsel}),
-    # Competitors agree on a text: what could restrain competition, and law nobody has checked, is counsel's.
-    Permission.wording_clear: Rule(frozenset({Role.counsel})),
-    Permission.clause_read: Rule(STAFF_ROLES),
-    Permission.clause_edit: Rule(_CASE | {Role.counsel}),
-    Permission.clause_release: Rule(frozenset({Role.counsel})),
-    # signoffs
-    Permission.round_read: Rule(_EVERYONE),
-    Permission.round_open: Rule(_CASE),
-    Permission.round_close: Rule(_CASE),
-    Permission.round_cancel: Rule(_CASE),
-    Permission.round_change: Rule(_CASE),
-    Permission.round_remind: Rule(_CASE),
-    Permission.signoff_read: Rule(_EVERYONE),
-    Permission.answer_prepare: Rule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    # What a company said outside the portal: entered by one of the staff, confirmed by another. Not for
-    # officers, who are mostly executives of other members.
-    Permission.answer_record: Rule(_CASE),
-    Permission.answer_confirm: Rule(_CASE, FRESH),
-    Permission.heard_read: Rule(MEMBER_ROLES | _CASE | {Role.counsel, Role.auditor}),
-    Permission.signoff_place: Rule(frozenset({Role.signatory}), FRESH),
-    Permission.signoff_withdraw: Rule(frozenset({Role.signatory}), FRESH),
-    Permission.reservation_answer: Rule(_CASE | {Role.counsel}),
-    Permission.reservation_lift: Rule(frozenset({Role.signatory}), FRESH),
-    # Two of these correct a text under vote: one proposes, another confirms (`portal.signoffs.corrections.service`).
-    Permission.correction_propose: Rule(_CASE | {Role.counsel}),
-    Permission.correction_confirm: Rule(_CASE | {Role.counsel}, FRESH),
-    Permission.amendment_object: Rule(frozenset({Role.signatory}), FRESH),
-    Permission.countersignature_read: Rule(STAFF_ROLES),
-    Permission.countersignature_place: Rule(frozenset({Role.officer}), FRESH),
-    Permission.countersignature_refuse: Rule(frozenset({Role.officer}), FRESH),
-    # letters
-    Permission.issue_read: Rule(_EVERYONE),
-    Permission.letter_issue: Rule(_CASE, FRESH),
-    Permission.letter_publish: Rule(_CASE),
-    Permission.letter_withdraw: Rule(_CASE, FRESH),
-    Permission.name_withdraw: Rule(frozenset({Role.signatory}), FRESH),
-    Permission.record_read: Rule(STAFF_ROLES),
-    # correspondence
-    Permission.correspondence_read: Rule(_EVERYONE),
-    Permission.delivery_record: Rule(_CASE),
-    Permission.response_record: Rule(_CASE),
-    Permission.inquiry_raise: Rule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    Permission.inquiry_handle: Rule(_CASE | {Role.counsel}),
-    Permission.mandate_give: Rule(frozenset({Role.signatory}), FRESH),
-    # api
-    Permission.token_manage: Rule(STAFF_ROLES, FRESH),
-    Permission.webhook_manage: Rule(frozenset({Role.administrator}), FRESH),
-    Permission.webhook_replay: Rule(frozenset({Role.administrator})),
-    Permission.table_export: Rule(_CASE | {Role.auditor}),
-    Permission.calendar_subscribe: Rule(_EVERYONE),
-    # desk
-    Permission.desk_open: Rule(_EVERYONE),
-    Permission.board_read: Rule(STAFF_ROLES),
-    Permission.steps_read: Rule(MEMBER_ROLES),
-    Permission.search_use: Rule(_EVERYONE),
-}
-
-
-OWN: Final = frozenset(
-    {
-        Permission.own_account_use,
-        Permission.factor_change,
-        Permission.session_end,
-        Permission.email_change,
-    }
-)
-"""What everybody who is signed in does for themselves, from any seat and from none."""
 
 
 @dataclass(frozen=True)

@@ -18,10 +18,10 @@ from wtforms import (
 )
 from wtforms.validators import InputRequired, Length, Optional
 
-from portal.core.actor import Permission
+from portal.core.permissions import Permission
 from portal.correspondence.demand_status import Assessment, Demand
 from portal.correspondence.models import Channel, Sight
-from portal.web.access import Form, ProofForm, a_year_in_reach
+from portal.web.forms import Form, ProofForm, a_year_in_reach
 
 CHANNEL_WORDS: dict[str, Any] = {
     Channel.email: _l("E-mail"),

@@ -13,9 +13,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.errors import Forbidden, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.core.state_machine import move
 from portal.correspondence import validators
 from portal.correspondence.dto import Attachment, InquiryView, inquiry_view

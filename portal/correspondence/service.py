@@ -15,9 +15,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, new_id, require, system_act
+from portal.core.actor import Act, require, system_act
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.core.state_machine import move
 from portal.correspondence import demand_status, validators
 from portal.correspondence.demand_status import Answer, Assessment, Demand

@@ -7,8 +7,9 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
+from portal.core.permissions import Permission
 from portal.correspondence.models import MembersSight, Sight
 
 

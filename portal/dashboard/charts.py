@@ -18,8 +18,8 @@ from portal.lib.charts.bars import Meter, Stack
 from portal.lib.charts.shapes import Picture, Said
 from portal.lib.charts.timelines import Approvals, Event, Rung, Words
 from portal.signoffs.quorum.evaluation import Condition, Tally
-from portal.web.access import language
 from portal.web.components.charts import Shown, drawings, one_drawing, table
+from portal.web.context import language
 from portal.web.jinja.filters import category, country, style
 from portal.works.stats import WorksFigures
 from portal.works.views import charts

@@ -10,8 +10,9 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.i18n.messages import say, say_n
+from portal.core.permissions import Permission
 from portal.dashboard import progress
 from portal.dashboard.last_contact import Contact, contacts
 from portal.dashboard.progress import MemberLine

@@ -12,7 +12,7 @@ from portal.core.actor import Act
 from portal.correspondence import service as correspondence
 from portal.signoffs import service as signoffs
 from portal.signoffs.service import Extension, RoundView
-from portal.web.access import language
+from portal.web.context import language
 from portal.web.jinja.filters import in_language, plain
 
 _STAMP = "%Y%m%dT%H%M%SZ"

@@ -9,8 +9,9 @@ from typing import Final
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.dashboard.progress import Board, MemberLine, Progress
 from portal.members import service as members
 from portal.notifications import outbox

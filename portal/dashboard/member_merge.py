@@ -14,10 +14,11 @@ from functools import cached_property
 from sqlalchemy.orm import Session
 
 from portal.campaigns import member_merge
-from portal.core.actor import Act, Permission, about_of, require
+from portal.core.actor import Act, about_of, require
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound, Stale
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.drafting.discussion import policy
 from portal.identity import service as identity

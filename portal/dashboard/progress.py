@@ -12,8 +12,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
 from portal.letters import service as letters

@@ -12,9 +12,10 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.i18n.messages import Sentence, say
 from portal.core.normalization import Words
+from portal.core.permissions import Permission
 from portal.drafting import search as drafting_search
 from portal.evidence import service as evidence
 from portal.letters import service as letters

@@ -11,8 +11,9 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.service import CampaignView, Participant
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.dashboard import progress
 from portal.drafting import service as drafting

@@ -8,8 +8,9 @@ from datetime import UTC, datetime
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.dashboard.progress import Situation
 from portal.drafting.antitrust import holds

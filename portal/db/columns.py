@@ -86,7 +86,7 @@ class Json(types.TypeDecorator[Any]):
 
 
 Id = types.String(32)
-"""An identifier made by `portal.core.actor.new_id`."""
+"""An identifier made by `portal.core.ids.new_id`."""
 Digest = types.String(71)
 """``sha256:`` and 64 hexadecimal digits."""
 

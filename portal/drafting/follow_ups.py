@@ -8,8 +8,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition import brief as briefs
 from portal.drafting.models import Letter, RevisionKind

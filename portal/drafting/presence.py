@@ -10,7 +10,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
+from portal.core.permissions import Permission
 from portal.drafting.models import Editor
 
 OPEN_FOR: Final = timedelta(minutes=5)

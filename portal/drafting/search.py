@@ -11,7 +11,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
+from portal.core.permissions import Permission
 from portal.drafting.models import Letter, Revision
 
 

@@ -11,8 +11,9 @@ from wtforms import BooleanField, DateTimeLocalField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal.evidence.service import Described
-from portal.web.access import Form, a_year_in_reach, name_sent
+from portal.web.forms import Form, a_year_in_reach
 from portal.web.jinja.filters import reader_zone
+from portal.web.parameters import name_sent
 
 _WITH_SECONDS = "%Y-%m-%dT%H:%M:%S"
 

@@ -13,10 +13,12 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.evidence.models import Exhibit
 from portal.lib.pdf.image_resize import photograph
 from portal.lib.pdf.images import Unusable, described

@@ -12,9 +12,10 @@ from typing import Final
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.evidence import service
 from portal.evidence.service import ExhibitView
 from portal.evidence.takedown_formats import Notice, Shown, quoted, written

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from portal.core.actor import POLICY, Permission, Role
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import POLICY, Permission, Role
 
 MEMBERS: Final = (Role.viewer, Role.contributor, Role.signatory, Role.manager)
 STAFF: Final = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)

@@ -10,7 +10,8 @@ from flask_babel import gettext
 
 from portal.help import glossary, guide_builder, markdown, permission_labels
 from portal.members import service as members
-from portal.web.access import language, public
+from portal.web.access import public
+from portal.web.context import language
 
 bp = Blueprint("help", __name__)
 

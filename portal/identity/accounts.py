@@ -15,9 +15,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, about_of, new_id, require
+from portal.core.actor import Act, about_of, require
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.identity import challenges, rate_limits
 from portal.identity.login.service import RESET
 from portal.identity.mfa import service as mfa

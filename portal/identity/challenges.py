@@ -17,8 +17,9 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
 from portal.core.errors import Refused
+from portal.core.ids import new_id
 from portal.identity.models import Challenge
 
 KEPT: Final = timedelta(days=1)

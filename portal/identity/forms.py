@@ -10,11 +10,12 @@ from wtforms import HiddenField, PasswordField, SelectField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal.config import Settings
-from portal.core.actor import Permission
 from portal.core.i18n.dates import zones
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.identity.mfa.passkeys import LONGEST_ANSWER
-from portal.web.access import Form, ProofForm, language, signed_in
+from portal.web.context import language, signed_in
+from portal.web.forms import Form, ProofForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _CODE = {"autocomplete": "one-time-code", "inputmode": "numeric"}

@@ -20,19 +20,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import (
-    SECOND_FACTORS,
-    Act,
-    Factor,
-    FactorKind,
-    Permission,
-    about_of,
-    new_id,
-    require,
-    system_act,
-)
+from portal.core.actor import SECOND_FACTORS, Act, Factor, FactorKind, about_of, require, system_act
 from portal.core.errors import Busy, NotFound
 from portal.core.i18n.messages import Sentence
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.identity.models import Person, SignInSession
 from portal.identity.people import activity, emails
 from portal.identity.people.activity import EventKind

@@ -16,10 +16,12 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.correlation import cause
 from portal.core.errors import Stale
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.core.state_machine import move
 from portal.jobs.models import JOB_MOVES, Job, JobState
 

@@ -20,9 +20,10 @@ from typing import Any, Final
 from sqlalchemy.exc import SQLAlchemyError
 
 from portal import db
-from portal.core.actor import Act, new_id, system_act
+from portal.core.actor import Act, system_act
 from portal.core.correlation import caused_by
 from portal.core.errors import Refused
+from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.jobs.queue import Taken
 

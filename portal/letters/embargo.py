@@ -10,9 +10,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.letters import service
 from portal.letters.models import Embargo, Issue, IssueState

@@ -11,10 +11,11 @@ from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.lib.pdf.image_resize import drawing, in_a_row, row_width
 from portal.lib.pdf.images import Unusable, described
 from portal.lib.storage.store import FileStore

@@ -13,10 +13,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, about_of, require
+from portal.core.actor import Act, about_of, require
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.dates import on
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.core.state_machine import move
 from portal.letters.models import STANDING, TRANSITIONS, ArchivalCopy, Edition, Embargo, Issue, IssueState
 from portal.letters.register import queries

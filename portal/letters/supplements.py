@@ -15,10 +15,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, about_of, require
+from portal.core.actor import Act, about_of, require
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import follow_ups
 from portal.drafting.service import Supplemented, revision_of
 from portal.drafting.text import document

@@ -7,9 +7,10 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, Role, about_of, require
+from portal.core.actor import Act, about_of, require
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members.dto import SeatView
 from portal.members.models import Seat

@@ -7,9 +7,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.members.dto import MemberView, SeatView
 from portal.members.invitations.service import refuse_left
 from portal.members.models import Member, Sister

@@ -9,9 +9,9 @@ from datetime import date, datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from portal.core.actor import Role
 from portal.core.errors import Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Role
 
 BINDING: Final = frozenset({Role.signatory, Role.officer})
 """Roles whose holder's name stands under what it decides."""

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
-from portal.core.actor import Role
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Role
 from portal.identity.service import Entered
 from portal.members.authority_rules import WARN_BEFORE, Basis, Standing, days_left, is_past, same_name
 

@@ -16,9 +16,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, Role, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import affiliates
 from portal.members.authority_rules import BINDING

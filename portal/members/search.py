@@ -8,8 +8,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission, Role, require
+from portal.core.actor import Act, require
 from portal.core.normalization import Words
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members.dto import SeatView
 from portal.members.models import Authority, AuthorityState, Member, Seat

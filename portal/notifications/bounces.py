@@ -11,9 +11,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
 from portal.core.errors import NotFound, Refused
 from portal.core.i18n.messages import say
+from portal.core.permissions import Role
 from portal.core.state_machine import move
 from portal.notifications import dsn
 from portal.notifications.models import MESSAGE_MOVES, Message, MessageState

@@ -17,16 +17,17 @@ from markupsafe import Markup, escape
 
 from portal import db
 from portal.config import Settings
-from portal.core.actor import Permission
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.notifications import failed_jobs, outbox
 from portal.notifications.models import MessageState
-from portal.web.access import current_act, public, route
+from portal.web.access import public, route
 from portal.web.components import tables
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Choice, Column, Spec
+from portal.web.context import current_act
 from portal.web.local_access import is_inbox_available
 from portal.web.responses import done
 

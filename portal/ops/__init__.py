@@ -1,1 +1,1 @@
-"""For operators."""
+"""Backup, restore and monitoring."""

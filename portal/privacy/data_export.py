@@ -13,8 +13,9 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
+from portal.core.permissions import Permission
 from portal.db import Base, Instant
 from portal.identity import service as identity
 from portal.members import service as members

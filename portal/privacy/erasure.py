@@ -14,10 +14,12 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Permission, Role, about_of, new_id, require
+from portal.core.actor import Act, about_of, require
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound, Stale
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.db import Base
 from portal.identity import service as identity
 from portal.members import privacy as registry

@@ -12,14 +12,16 @@ from wtforms import HiddenField, IntegerField
 from wtforms.validators import InputRequired, NumberRange
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, TooMany
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.dashboard.views.base import bp
-from portal.identity.views.login import keep_problems
+from portal.identity.views.base import keep_problems
 from portal.members import service as members
 from portal.privacy import data_export, erasure, retention
-from portal.web.access import Form, ProofForm, current_act, language, public, route
+from portal.web.access import public, route
+from portal.web.context import current_act, language
+from portal.web.forms import Form, ProofForm
 from portal.web.responses import as_file, done
 
 log = logging.getLogger(__name__)

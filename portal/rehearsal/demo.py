@@ -13,9 +13,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.config import Settings
-from portal.core.actor import Act, Role, new_id, system_act
+from portal.core.actor import Act, system_act
 from portal.core.errors import Refused
 from portal.core.i18n.messages import SOURCE, Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.drafting.discussion import comments, passages, proposals

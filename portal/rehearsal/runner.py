@@ -20,10 +20,11 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.config import Settings
-from portal.core.actor import Act, Role, system_act
+from portal.core.actor import Act, system_act
 from portal.core.digest import canonical
 from portal.core.errors import Conflict, Refused
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Role
 from portal.jobs.worker import Worker
 from portal.letters import service as letters
 from portal.letters.installation import House, open_house

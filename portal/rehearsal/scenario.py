@@ -19,8 +19,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Proof, Role, new_id, system_act
+from portal.core.actor import Act, Proof, system_act
 from portal.core.digest import canonical
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.evidence import service as evidence

@@ -19,7 +19,9 @@ from portal.core.errors import NotFound
 from portal.identity import service as identity
 from portal.identity.views.login import go_on
 from portal.rehearsal import demo, scenario
-from portal.web.access import Form, current_act, public, signed_in
+from portal.web.access import public
+from portal.web.context import current_act, signed_in
+from portal.web.forms import Form
 from portal.web.local_access import is_demo_available
 
 bp = Blueprint("demo", __name__)

@@ -7,9 +7,10 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import POLICY, Act, Permission, Role
+from portal.core.actor import Act
 from portal.core.errors import Forbidden
 from portal.core.i18n.messages import say
+from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
 from portal.members.authority_rules import same_name
 

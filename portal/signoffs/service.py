@@ -12,9 +12,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import tally as signoff_tally
 from portal.signoffs.amendment_rules import Bearing

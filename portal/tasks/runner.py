@@ -19,9 +19,10 @@ from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Role, system_act
+from portal.core.actor import Act, system_act
 from portal.core.errors import Busy, Conflict, Refused
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Role
 from portal.core.state_machine import move
 from portal.jobs.worker import Handler
 from portal.tasks import completion

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Callable, Mapping
-from datetime import timedelta
+from collections.abc import Mapping
 from typing import cast
 
 from flask import Blueprint, current_app, g, render_template, request, send_file, session
@@ -13,11 +12,13 @@ from flask_babel import format_decimal
 from flask_login import current_user
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.tasks import service
 from portal.tasks.service import ErrandState, ErrandView, Files, Unit
-from portal.web.access import current_act, route, signed_in
+from portal.web.access import route
+from portal.web.context import current_act, signed_in
+from portal.web.hooks import get_hooks
 from portal.web.responses import done
 
 bp = Blueprint("errands", __name__)
@@ -62,9 +63,12 @@ def show(errand_id: str) -> ResponseReturnValue:
     """How far it is; after its end, what came of it and where it leads."""
     act = current_act()
     found = db.read(service.errand, act, errand_id=errand_id)
-    kept: Callable[[str], timedelta] = current_app.extensions["rensho-kept"]
     return render_template(
-        "errands/show.html", errand=found, states=STATE_WORDS, now=act.at, kept=kept("files")
+        "errands/show.html",
+        errand=found,
+        states=STATE_WORDS,
+        now=act.at,
+        kept=get_hooks().read_retention_period("files"),
     )
 
 

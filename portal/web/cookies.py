@@ -12,11 +12,12 @@ from __future__ import annotations
 import logging
 from typing import Any
 
-from flask import Flask, Request, Response, current_app
+from flask import Flask, Request, Response
 from flask.sessions import SecureCookieSessionInterface, SessionMixin
 from sqlalchemy.exc import SQLAlchemyError
 
 from portal.core.errors import Refused
+from portal.web.hooks import get_hooks
 
 log = logging.getLogger(__name__)
 
@@ -52,7 +53,7 @@ def _state_of(token: str) -> str:
     nothing was changed.
     """
     try:
-        return str(current_app.extensions["rensho-token-state"](token))
+        return get_hooks().get_token_state(token)
     except (SQLAlchemyError, Refused):
         log.exception("the cookie is not written")
         return "unknown"

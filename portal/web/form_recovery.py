@@ -17,7 +17,9 @@ from werkzeug.exceptions import HTTPException, MethodNotAllowed
 from wtforms import BooleanField, SelectField
 
 from portal.core.i18n.messages import say
-from portal.web.access import SEAT_FIELD, field_named, language, local_path
+from portal.web.context import language
+from portal.web.forms import SEAT_FIELD, field_named
+from portal.web.parameters import local_path
 
 _READS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 _NEVER: Final = re.compile(r"password|token|secret|passkey|code$|^(old|new)$", re.IGNORECASE)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from hashlib import sha256
@@ -16,17 +16,21 @@ from flask_babel import lazy_gettext as _l
 from flask_login import current_user
 
 from portal.config import Settings
-from portal.core.actor import Act, Permission
 from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS
+from portal.core.permissions import Permission
 from portal.web import assets
-from portal.web.access import current_act, language, local_path, public, seat_field, signed_in
+from portal.web.access import public
 from portal.web.components import styleguide
 from portal.web.components.shortcuts import shortcuts
+from portal.web.context import current_act, language, signed_in
 from portal.web.form_recovery import readable_path
+from portal.web.forms import seat_field
+from portal.web.hooks import get_hooks
 from portal.web.jinja import environment, filters
 from portal.web.jinja.filters import finalize, language_name
 from portal.web.jinja.highlight import company_marked, marked
 from portal.web.local_access import is_demo_available, is_inbox_available
+from portal.web.parameters import local_path
 
 __all__ = ["CALENDAR_CHOICES", "LANGUAGE_NAMES", "NAVIGATION", "Item", "finalize", "init"]
 
@@ -58,8 +62,7 @@ def switch() -> ResponseReturnValue:
     """Show the portal in the chosen language from now on; a signed-in person's choice is kept with them."""
     chosen = request.form.get("language", "")
     if chosen in LANGUAGES and current_user.is_authenticated:
-        keep: Callable[[Act, str], None] = current_app.extensions["rensho-keep-language"]
-        keep(current_act(), chosen)
+        get_hooks().save_language(current_act(), chosen)
     elif chosen in LANGUAGES:
         session["language"] = chosen
     return redirect(local_path(request.form.get("next")) or url_for("desk.home"), 303)
@@ -84,7 +87,7 @@ def navigation() -> list[Item]:
     if not current_user.is_authenticated or signed_in().seat_id is None or signed_in().lacks_factor:
         return []
     who = signed_in()
-    from portal.core.actor import POLICY
+    from portal.core.permissions import POLICY
 
     return [
         item

@@ -22,7 +22,7 @@ from portal.core.errors import Busy, Invalid, Refused, TooMany, Unreachable
 from portal.core.i18n.messages import LANGUAGES, SOURCE, Sentence, say
 from portal.lib.storage.backend import OutOfReach
 from portal.web import security_log
-from portal.web.access import language, request_id
+from portal.web.context import language, request_id
 from portal.web.form_recovery import kept
 
 log = logging.getLogger(__name__)

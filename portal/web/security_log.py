@@ -17,7 +17,7 @@ from flask_login import current_user
 from sqlalchemy.exc import SQLAlchemyError
 
 from portal.core.errors import Busy
-from portal.web.access import request_id
+from portal.web.context import request_id
 
 log = logging.getLogger("portal.security")
 

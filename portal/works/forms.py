@@ -21,7 +21,8 @@ from wtforms import (
 from wtforms.validators import InputRequired, Length, Optional, ValidationError
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
-from portal.web.access import Form, language
+from portal.web.context import language
+from portal.web.forms import Form
 from portal.works.claim_rules import NOT_OURS, Answer
 from portal.works.dto import OwnClaim
 from portal.works.fields import cell_parsers, readings

@@ -11,8 +11,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
+from portal.core.permissions import Permission
 from portal.works.claims.service import standing
 from portal.works.fields.territories import WORLD
 from portal.works.fields.work import Kind

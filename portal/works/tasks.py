@@ -14,10 +14,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.errors import Refused
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.tasks import service as tasks
 from portal.tasks.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
 from portal.works.dto import SubmissionView

@@ -23,7 +23,7 @@ from werkzeug.exceptions import HTTPException
 
 from portal.api.rest.operations import KEY
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from tests.api import scenario
 
 SLOW = 2.0

@@ -16,7 +16,9 @@ from portal.api.rest.operations import PREFIX, Operation
 from portal.api.rest.scopes import Scope
 from portal.app import create_app
 from portal.config import Settings
-from portal.core.actor import Act, Role, new_id, system_act
+from portal.core.actor import Act, system_act
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
 from portal.identity import service as identity

@@ -11,8 +11,8 @@ from python_calamine import CalamineWorkbook
 from portal.api import exports
 from portal.api.rest import tabular
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import Role
 from portal.core.errors import Conflict
+from portal.core.permissions import Role
 from portal.rehearsal import scenario
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue

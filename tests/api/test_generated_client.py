@@ -18,7 +18,7 @@ from authlib.integrations.requests_client import OAuth2Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from tests.api import scenario as api_scenario

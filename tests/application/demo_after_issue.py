@@ -7,8 +7,9 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Act, Role, system_act
+from portal.core.actor import Act, system_act
 from portal.core.errors import Refused
+from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
 from portal.correspondence.service import Assessment, Attachment, Channel

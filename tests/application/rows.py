@@ -7,7 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from portal.db import Base, Instant, Json
 
 

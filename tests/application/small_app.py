@@ -13,7 +13,8 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
-from portal.core.actor import Act, new_id, system_act
+from portal.core.actor import Act, system_act
+from portal.core.ids import new_id
 from portal.members.authority_rules import AuthorityKind
 from portal.members.models import AuthorityState
 from tests.application.html_checks import ProofingClient

@@ -10,8 +10,8 @@ from alembic.autogenerate import compare_metadata
 from alembic.runtime.migration import MigrationContext
 
 from portal import db
-from portal.app import load_models
-from portal.core.actor import new_id
+from portal.core.ids import new_id
+from portal.models import load_models
 from tests.conftest import ROOT, postgres_cluster
 
 __all__ = ["postgres_cluster"]

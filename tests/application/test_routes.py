@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from flask import Flask
 from werkzeug.routing import Rule
 
-from portal.core.actor import POLICY, Permission
+from portal.core.permissions import POLICY, Permission
 from portal.db import Base
 from portal.web.access import PUBLIC, access_of
 from tests.application.conftest import Installation, sign_in

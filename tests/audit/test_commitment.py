@@ -12,8 +12,9 @@ from hypothesis import strategies as st
 from portal import db
 from portal.audit import commitment, integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Forbidden
+from portal.core.permissions import Role
 from tests.audit.test_log import forge
 from tests.conftest import make_act
 

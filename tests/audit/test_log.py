@@ -15,8 +15,9 @@ from portal import db
 from portal.audit import integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import NoteError, TlogProof, open_checkpoint
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Forbidden
+from portal.core.permissions import Role
 from tests.audit.conftest import TABLES
 from tests.conftest import make_act
 

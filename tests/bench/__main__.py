@@ -14,8 +14,8 @@ import tempfile
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-from portal.app import load_models
 from portal.config import ROOT
+from portal.models import load_models
 from tests.bench import table
 from tests.bench.measurement import Row
 

@@ -14,7 +14,8 @@ from deploy.loopback import Topology
 from portal import db
 from portal.audit import log, merkle
 from portal.audit.models import LogEntry, LogNode
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
+from portal.core.ids import new_id
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import Voice, Voter, evaluate, parse_rule

@@ -7,7 +7,7 @@ from pathlib import Path
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from portal.works.fields.validation import Works
 from portal.works.formats import spreadsheet
 from portal.works.matching.keys import packed_keys, unpacked_keys

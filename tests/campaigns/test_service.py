@@ -9,8 +9,10 @@ import sqlalchemy as sa
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import PARTICIPATION, STAGES, ParticipationState, Stage
-from portal.core.actor import Act, Role, new_id
+from portal.core.actor import Act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from tests.application.rows import insert
 from tests.conftest import make_act
 

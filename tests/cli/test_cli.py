@@ -17,16 +17,18 @@ from urllib.request import urlopen
 import pytest
 
 from portal import db
-from portal.app import create_app, make_worker
+from portal.app import create_app
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Refused
+from portal.core.permissions import Role
 from portal.letters.installation import House
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.rehearsal import demo, scenario
 from portal.signoffs import service as signoffs
+from portal.worker import make_worker
 from tests.cli.runner import run_command
 from tests.conftest import make_act
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs

@@ -6,7 +6,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Factor, FactorKind, new_id, system_act
+from portal.core.actor import Factor, FactorKind, system_act
+from portal.core.ids import new_id
 from portal.identity import service as identity
 from portal.identity.sso import discovery
 from portal.members import service as members

@@ -9,10 +9,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.actor import FRESH, POLICY, Permission, Proof, Role, about_of, new_id, require, system_act
+from portal.core.actor import Proof, about_of, require, system_act
 from portal.core.digest import canonical, digest_of
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem, ProofNeeded
 from portal.core.i18n.messages import say, say_n
+from portal.core.ids import new_id
+from portal.core.permissions import FRESH, POLICY, Permission, Role
 from portal.core.state_machine import move
 from tests.conftest import ROOT, make_act
 

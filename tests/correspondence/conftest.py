@@ -6,8 +6,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import Act, Proof, Role, new_id
+from portal.core.actor import Act, Proof
 from portal.core.digest import digest_bytes
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from tests.application.rows import insert
 from tests.application.small_app import small_app
 from tests.conftest import make_act

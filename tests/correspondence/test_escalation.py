@@ -10,8 +10,8 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Role
 from portal.core.errors import Conflict, Forbidden, Invalid, ProofNeeded, Stale
+from portal.core.permissions import Role
 from portal.correspondence import service
 from portal.correspondence.demand_status import Assessment, Demand, Standing
 from portal.correspondence.escalation import case_file, documents, mandates

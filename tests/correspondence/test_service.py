@@ -9,9 +9,10 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.permissions import Role
 from portal.correspondence import service
 from portal.correspondence.service import Assessment, Attachment, Channel, DeliveryState, InquiryState
 from tests.correspondence.conftest import AT, LetterOut, fill

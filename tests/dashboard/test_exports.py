@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 import sqlalchemy as sa
 
 from portal import db
-from portal.app import make_worker
 from portal.dashboard.exports import exhibits_csv
 from portal.evidence.service import ExhibitView
+from portal.worker import make_worker
 from portal.works.fields.work import Kind, WorkRow
 from portal.works.formats.spreadsheet import read
 from tests.application.small_app import seated, submit

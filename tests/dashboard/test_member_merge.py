@@ -8,8 +8,9 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Permission, Proof, Role, about_of, system_act
+from portal.core.actor import Proof, about_of, system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Refused, Stale
+from portal.core.permissions import Permission, Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.models import Inquiry
 from portal.dashboard import member_merge

@@ -5,7 +5,8 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from tests.identity.pages import Browser, small_app

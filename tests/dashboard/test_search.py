@@ -11,9 +11,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import Act, Role, new_id, system_act
+from portal.core.actor import Act, system_act
 from portal.core.i18n.messages import LANGUAGES
+from portal.core.ids import new_id
 from portal.core.normalization import stored
+from portal.core.permissions import Role
 from portal.dashboard import search
 from portal.dashboard.search import Kind
 from portal.identity import service as identity

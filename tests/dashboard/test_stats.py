@@ -13,8 +13,8 @@ import sqlalchemy as sa
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Stage as CampaignStage
-from portal.core.actor import Role
 from portal.core.errors import Forbidden
+from portal.core.permissions import Role
 from portal.dashboard import progress, stats
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import read_toml

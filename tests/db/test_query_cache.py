@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from portal.identity.models import Person
 from tests.application.rows import insert
 from tests.bench.query_counter import counting

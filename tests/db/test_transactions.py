@@ -11,8 +11,9 @@ from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.orm import Mapped, Session, mapped_column
 
 from portal import db
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, NotFound
+from portal.core.ids import new_id
 from tests.application.rows import insert
 from tests.conftest import make_act
 

@@ -13,10 +13,10 @@ from sqlalchemy.orm import Session
 
 from deploy.loopback import wait
 from portal import db
-from portal.app import load_models
 from portal.cli.auditor import EVIDENCE, IN_PART, role_sql
 from portal.core.actor import system_act
 from portal.core.errors import Busy, Conflict, Unreachable
+from portal.models import load_models
 from tests.application.rows import insert
 from tests.conftest import ON_POSTGRES
 from tests.support.servers import free_port

@@ -3,7 +3,7 @@
 import pytest
 from flask import Flask
 
-from portal.core.actor import POLICY
+from portal.core.permissions import POLICY
 from portal.help.permission_labels import POWERS
 from tests.devtools.access_docs import PAGE, WHY_PUBLIC, routes, written
 

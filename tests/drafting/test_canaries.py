@@ -14,7 +14,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Role, new_id
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import visibility
 from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.text.edits import Change, ChangeKind

@@ -4,8 +4,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Role
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
 from portal.drafting.service import StaleText

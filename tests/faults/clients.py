@@ -13,7 +13,7 @@ from flask import Flask
 from werkzeug.datastructures import FileStorage
 from werkzeug.test import encode_multipart
 
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from tests.faults.coalition import Seated
 from tests.support.sessions import begin, next_code
 

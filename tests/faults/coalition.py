@@ -12,7 +12,8 @@ from portal import db
 from portal.app import create_app
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
-from portal.core.actor import Act, Role, system_act
+from portal.core.actor import Act, system_act
+from portal.core.permissions import Role
 from portal.drafting.composition.brief import Brief, read_toml
 from portal.drafting.wizard import examples
 from portal.identity import service as identity

@@ -19,7 +19,7 @@ from flask import Flask
 from deploy.loopback import Topology, children
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from portal.drafting.composition.brief import read_toml
 from portal.drafting.wizard import examples
 from portal.rehearsal import scenario

@@ -25,7 +25,7 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from tests.support.programs import tool
 from tests.support.servers import free_port, running_portal
 from tests.support.sessions import begin

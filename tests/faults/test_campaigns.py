@@ -14,7 +14,7 @@ import pytest
 from deploy.loopback import children, wait
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import sign_checkpoint
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from tests.faults import failover, full_disk, hosts, kill, load
 from tests.faults.coalition import assemble, portal_of
 from tests.faults.workload import People, Work, count, finish, in_inboxes

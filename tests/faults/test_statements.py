@@ -13,7 +13,8 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from portal import db
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
+from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.conftest import _postgres

@@ -23,8 +23,9 @@ from deploy.loopback import Topology, free_port, wait
 from portal import db
 from portal.audit import integrity, log
 from portal.audit.signed_note import open_checkpoint
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Busy
+from portal.core.ids import new_id
 from portal.letters import service as letters
 from portal.letters.installation import House
 from tests.faults.clients import Browser, Signatory, Unacknowledged, cookie_for, issue

@@ -17,8 +17,8 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
+from portal.models import load_models
 from tests.application.access.world import kept_world, world
-from tests.conftest import import_models
 from tests.fuzz.fixtures import Ground
 from tests.fuzz.runner import Seen, ask, listening, run, told
 
@@ -37,7 +37,7 @@ def main(words: list[str] | None = None) -> int:
     where.add_argument("--world", type=Path)
     where.add_argument("--database", default="")
     given = vars(parser.parse_args(words))
-    import_models()
+    load_models()
     with (
         tempfile.TemporaryDirectory() as folder,
         kept_world(given["world"]) if given["world"] else world(Path(folder), given["database"]) as made,

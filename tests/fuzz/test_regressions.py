@@ -19,8 +19,9 @@ from portal.drafting.wizard.fields import changed_rows
 from portal.identity.mfa import passkeys
 from portal.signoffs.forms.opening import _parsed
 from portal.signoffs.quorum.rules import parse_rule
-from portal.web.access import current_act, name_sent
+from portal.web.context import current_act
 from portal.web.jinja import filters
+from portal.web.parameters import name_sent
 from portal.works.fields import cell_parsers
 from tests.application.small_app import submit
 from tests.faults.clients import APPROVE, hidden_fields

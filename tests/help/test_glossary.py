@@ -6,9 +6,9 @@ import re
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Role
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Role
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import seated, submit

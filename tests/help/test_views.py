@@ -6,7 +6,7 @@ import pytest
 from babel.messages.pofile import read_po
 
 from portal.config import ROOT
-from portal.core.actor import POLICY, Permission, Role
+from portal.core.permissions import POLICY, Permission, Role
 from portal.help import glossary, markdown, permission_labels
 from portal.members.dto import ROLE_WORDS
 from tests.application.html_checks import page, text_of

@@ -12,7 +12,9 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Act, Permission, Proof, Role, new_id, system_act
+from portal.core.actor import Act, Proof, system_act
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity.models import Person
 from portal.jobs.worker import Worker

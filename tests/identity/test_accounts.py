@@ -7,8 +7,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import NotFound, ProofNeeded, TooMany
+from portal.core.permissions import Role
 from portal.identity import accounts
 from portal.identity import service as identity
 from portal.identity.login import password_reset

@@ -250,7 +250,7 @@ from portal import db
 from portal.identity import throttle
 from portal.core.actor import system_act
 from portal.core.errors import TooMany
-from portal.app import load_models
+from portal.models import load_models
 load_models()
 db.use(db.Database(sys.argv[1]))
 through = 0

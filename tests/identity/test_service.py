@@ -7,8 +7,9 @@ import pytest
 from sqlalchemy import select
 
 from portal import db
-from portal.core.actor import Permission, Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, TooMany
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity import sessions
 from portal.identity.models import Person, SignInSession

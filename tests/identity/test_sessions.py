@@ -7,8 +7,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Permission, Role, about_of, system_act
+from portal.core.actor import about_of, system_act
 from portal.core.errors import NotFound, ProofNeeded
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity.models import AccountEvent, SignInSession, StepUp
 from portal.members import service as members

@@ -6,12 +6,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.app import make_worker
 from portal.audit.models import LogEntry
 from portal.jobs import queue
 from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from portal.notifications.views import JOB_WORDS
+from portal.worker import make_worker
 from tests.signoffs.conftest import stage_of
 from tests.signoffs.views.test_voting import site
 

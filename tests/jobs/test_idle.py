@@ -13,13 +13,14 @@ import pytest
 from sqlalchemy import event, select
 
 from portal import db
-from portal.app import make_worker
 from portal.audit import log
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
+from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.jobs.worker import Periodic, Worker
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.models import Message, MessageState
+from portal.worker import make_worker
 from tests.letters.world import open_test_house
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)

@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.jobs import queue
 from portal.jobs.worker import Periodic, Worker
 

@@ -6,7 +6,8 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from portal import db
-from portal.core.actor import Act, Proof, Role, system_act
+from portal.core.actor import Act, Proof, system_act
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples

@@ -13,8 +13,9 @@ from playwright.sync_api import Browser
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
 from portal.core.digest import digest_bytes
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.rehearsal.scenario import PASSWORD, approve
 from portal.signoffs import service as signoffs

@@ -8,8 +8,8 @@ import pytest
 from playwright.sync_api import Browser
 
 from portal import db
-from portal.core.actor import new_id
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
 from portal.rehearsal.scenario import PASSWORD, approve, shown
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally

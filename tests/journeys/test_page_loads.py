@@ -14,7 +14,8 @@ from playwright.sync_api import Browser, Page, Request
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
+from portal.core.ids import new_id
 from portal.drafting.composition.brief_parser import toml_of
 from portal.members import service as members
 from portal.rehearsal import scenario

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from portal.evidence import service as evidence
 from portal.letters.pdf.letter import letter_pdf
 from portal.letters.record.schema import Edition, full_record, project

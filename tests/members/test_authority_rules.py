@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from portal.members.authority_rules import (
     BINDING,
     MAX_BYTES,

@@ -5,8 +5,9 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import Permission, Proof, Role, about_of, system_act
+from portal.core.actor import Proof, about_of, system_act
 from portal.core.errors import Conflict, Forbidden, ProofNeeded
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 from tests.conftest import make_act

@@ -6,8 +6,9 @@ from datetime import timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import NotFound, Refused
+from portal.core.permissions import Role
 from portal.notifications import bounces, dsn, outbox
 from portal.notifications.delivery import SmtpMailer, deliver_due
 from portal.notifications.models import MessageState

@@ -8,8 +8,9 @@ import sqlalchemy as sa
 from sqlalchemy import select
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden
+from portal.core.permissions import Role
 from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import Rejected

@@ -8,15 +8,16 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.app import load_models
 from portal.audit import integrity
-from portal.core.actor import Proof, Role, system_act
+from portal.core.actor import Proof, system_act
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, Stale
+from portal.core.permissions import Role
 from portal.identity import accounts, challenges, sessions
 from portal.identity.models import AccountEvent, SignInSession
 from portal.members import service as members
 from portal.members.models import Association
+from portal.models import load_models
 from portal.notifications import outbox
 from portal.privacy import data_export, erasure, inventory, purge, retention
 from portal.tasks.runner import SWEPT

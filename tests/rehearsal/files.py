@@ -4,8 +4,8 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from portal.app import make_worker
 from portal.rehearsal import runner
+from portal.worker import make_worker
 from tests.cli.runner import run_command
 
 EDITIONS = ("addressee", "public")

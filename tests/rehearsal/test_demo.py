@@ -10,8 +10,9 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.config import Settings
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Refused
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.letters.installation import House, open_house
 from portal.members import service as members

@@ -14,8 +14,9 @@ from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
 from portal import db
-from portal.core.actor import Act, FactorKind, Role, system_act
+from portal.core.actor import Act, FactorKind, system_act
 from portal.core.errors import NotFound
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.rehearsal import demo, scenario

@@ -7,8 +7,10 @@ from types import SimpleNamespace
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Proof, Role, new_id, system_act
+from portal.core.actor import Act, Proof, system_act
 from portal.core.digest import digest_bytes, digest_of
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import read_toml
 from portal.drafting.wizard import examples

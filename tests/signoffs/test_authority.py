@@ -8,8 +8,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Proof, Role, system_act
+from portal.core.actor import Proof, system_act
 from portal.core.errors import Forbidden, Refused
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from tests.conftest import make_act
@@ -182,8 +183,9 @@ def test_a_withdrawal_waits_for_the_act_that_was_there_before(signed_for, monkey
 
 
 def test_the_proof_of_another_round_signs_nothing(signed_for):
-    from portal.core.actor import Permission, about_of
+    from portal.core.actor import about_of
     from portal.core.errors import ProofNeeded
+    from portal.core.permissions import Permission
 
     member_id = signed_for.member_ids[0]
     stale = Proof(Permission.signoff_place, about_of("another round"), AT)

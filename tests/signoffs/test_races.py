@@ -14,8 +14,9 @@ import sqlalchemy as sa
 from deploy.loopback import wait
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import Proof, new_id
+from portal.core.actor import Proof
 from portal.core.errors import Conflict, Refused
+from portal.core.ids import new_id
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers import service as answers

@@ -12,7 +12,7 @@ from typing import TypeVar
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 
 Made = TypeVar("Made")
 

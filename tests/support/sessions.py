@@ -1,5 +1,6 @@
 """Browsers in which somebody has signed in, without the pages of sign-in."""
 
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -7,15 +8,14 @@ import sqlalchemy as sa
 from flask import Flask
 from sqlalchemy.orm import Session
 
-from portal import app as portal_app
-from portal import db
-from portal.core.actor import Act, Factor, FactorKind, Permission, Proof, system_act
+from portal import db, hooks
+from portal.core.actor import Act, Factor, FactorKind, Proof, system_act
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp
 from portal.identity.models import Person, Totp
-
-_STANDING = "rensho-standing-proof"
+from portal.web.hooks import EXTENSION_KEY
 
 
 def two_factors(at: datetime) -> tuple[Factor, Factor]:
@@ -73,9 +73,9 @@ def vouch(app: Flask) -> None:
     def vouched(_token: str, permission: Permission, about: str, act: Act) -> Proof:
         return Proof(permission, about, act.at, two_factors(act.at)[:1])
 
-    app.extensions[_STANDING] = vouched
+    app.extensions[EXTENSION_KEY] = replace(app.extensions[EXTENSION_KEY], find_recent_step_up=vouched)
 
 
 def ask_for_proofs(app: Flask) -> None:
     """Take `vouch` back: every act that binds asks for its proof, as it does for everybody."""
-    app.extensions[_STANDING] = portal_app._standing_proof
+    app.extensions[EXTENSION_KEY] = hooks.create_hooks(app.extensions["rensho-house"])

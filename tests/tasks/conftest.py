@@ -9,8 +9,10 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.config import Settings
-from portal.core.actor import Act, Role, new_id, system_act
+from portal.core.actor import Act, system_act
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.jobs.worker import Worker
 from portal.lib.storage.backend import Folder
 from portal.lib.storage.store import FileStore

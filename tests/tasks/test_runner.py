@@ -13,7 +13,6 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.app import load_models
 from portal.core.actor import system_act
 from portal.core.errors import Busy, Conflict, NotFound
 from portal.core.i18n.messages import say
@@ -21,6 +20,7 @@ from portal.jobs import queue
 from portal.jobs.worker import Worker
 from portal.lib.storage.backend import Folder
 from portal.lib.storage.store import FileStore
+from portal.models import load_models
 from portal.tasks import runner
 from portal.tasks import service as tasks
 from portal.tasks.service import Ending, ErrandState, Step

@@ -11,8 +11,8 @@ from flask import Flask
 from sqlalchemy import event
 
 from portal import db
-from portal.app import make_worker, make_workers
 from portal.tasks import service as tasks
+from portal.worker import make_worker, make_workers
 from portal.works.fields.work import Kind, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS, is_small, read
 from tests.application.html_checks import page, text_of

@@ -9,7 +9,7 @@ from email import message_from_bytes
 import pyotp
 import pytest
 
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from tests.upgrade.client import ApiClient, Browser
 from tests.upgrade.conftest import run_command
 

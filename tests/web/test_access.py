@@ -5,7 +5,8 @@ import pytest
 from portal.core.errors import Refused, Stale
 from portal.core.i18n.messages import say
 from portal.web import responses
-from portal.web.access import _no_control_characters, local_path
+from portal.web.forms import _no_control_characters
+from portal.web.parameters import local_path
 from tests.identity.pages import Browser, small_app
 
 

@@ -17,7 +17,7 @@ from portal.evidence.views.exhibits import ExhibitForm
 from portal.letters.verification import service as verification
 from portal.letters.views import letters as letters_web
 from portal.signoffs.forms.opening import RoundForm
-from portal.web.access import whole_number
+from portal.web.parameters import whole_number
 from tests.application.small_app import seated, submit
 from tests.correspondence.conftest import fill
 from tests.identity.pages import Page

@@ -9,7 +9,8 @@ import pytest
 from sqlalchemy import update
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.members import service as members

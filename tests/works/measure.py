@@ -19,8 +19,8 @@ import python_calamine
 import xlsxwriter
 
 from portal import db
-from portal.app import load_models
-from portal.core.actor import new_id
+from portal.core.ids import new_id
+from portal.models import load_models
 from portal.works import service as works
 from portal.works.formats import spreadsheet
 from portal.works.lists import uploads

@@ -4,7 +4,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from portal import db
-from portal.core.actor import Act, Role, new_id
+from portal.core.actor import Act
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.works import service as works
 from portal.works.fields.work import Kind, WorkRow
 from tests.application.rows import insert

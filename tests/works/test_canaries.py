@@ -23,7 +23,9 @@ from werkzeug.test import TestResponse
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import STAFF_ROLES, Act, new_id, system_act
+from portal.core.actor import Act, system_act
+from portal.core.ids import new_id
+from portal.core.permissions import STAFF_ROLES
 from portal.members import service as members
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs

@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import POLICY, Permission, Role
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.permissions import POLICY, Permission, Role
 from portal.works import service as works
 from portal.works.fields.columns import Column
 from portal.works.fields.identifiers import check

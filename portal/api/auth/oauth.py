@@ -16,7 +16,7 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.auth.bearer import enter
 from portal.api.models import TokenKind
-from portal.web.access import current_act
+from portal.web.context import current_act
 
 _METHODS: Final = ("client_secret_basic", "client_secret_post")
 

@@ -2,7 +2,7 @@
 
 Each is 256 random bits, shown once; only its hash is kept, so a copy of the database lets nobody in.
 It has the roles that its seat has at the moment of use, and never a proof of identity: so it can do
-nothing that binds (`portal.core.actor.POLICY`).
+nothing that binds (`portal.core.permissions.POLICY`).
 """
 
 from __future__ import annotations
@@ -20,10 +20,12 @@ from portal import db
 from portal.api.models import AccessToken, ApiToken, TokenKind
 from portal.api.rest.scopes import Scope
 from portal.audit import log
-from portal.core.actor import Act, Permission, Role, about_of, about_typed, new_id, require
+from portal.core.actor import Act, about_of, about_typed, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem, Refused
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 

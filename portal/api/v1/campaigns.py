@@ -26,9 +26,10 @@ from portal.api.rest.schemas import (
 )
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.evidence import service as evidence
 from portal.letters.installation import House
 from portal.members import service as members

@@ -10,9 +10,10 @@ from sqlalchemy.orm import Session
 from portal.api.rest.operations import WITH_FILE, Group
 from portal.api.rest.schemas import WHOLE, Given, Id, Instant, Line, Page, Paging, Prose, Shown, Texts, Upload
 from portal.api.rest.scopes import Scope
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.letters.installation import House
 

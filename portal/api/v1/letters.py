@@ -10,10 +10,11 @@ from portal.api.rest.operations import Group
 from portal.api.rest.schemas import WHOLE, Download, Given, Id, IfMatch, Page, Paging, Prose, Shown, Texts
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition import library

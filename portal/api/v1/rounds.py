@@ -9,9 +9,10 @@ from sqlalchemy.orm import Session
 from portal.api.rest.operations import Group
 from portal.api.rest.schemas import WHOLE, Given, Id, IfMatch, Instant, Page, Paging, Reason, Shown, Texts
 from portal.api.rest.scopes import Scope
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Stale
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters.installation import House
 from portal.signoffs import service as signoffs

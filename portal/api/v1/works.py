@@ -10,9 +10,10 @@ from portal.api.rest.operations import Group
 from portal.api.rest.schemas import Counting, Id, Page, Paging, Reason, Shown
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.works import service as works
 
 api = Group("works", say("Works lists"))

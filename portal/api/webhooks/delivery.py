@@ -20,10 +20,12 @@ from portal.api.models import WebhookAttempt, WebhookEndpoint
 from portal.api.webhooks import service as webhooks
 from portal.audit import log
 from portal.audit.commitment import time_text
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import canonical
 from portal.core.encryption import Secrets
 from portal.core.errors import Invalid, NotFound
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.lib import http_client
 from portal.lib.http_client import Reach

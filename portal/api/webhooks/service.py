@@ -21,10 +21,12 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.api.models import WebhookAttempt, WebhookEndpoint
 from portal.audit import log
-from portal.core.actor import Act, Permission, about_of, new_id, require
+from portal.core.actor import Act, about_of, require
 from portal.core.encryption import Secrets, box
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.lib.http_client import checked_url
 
 OVERLAP: Final = timedelta(hours=24)

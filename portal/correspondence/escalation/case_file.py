@@ -11,10 +11,11 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.dto import Attachment, InquiryView, IssueCorrespondence
 from portal.correspondence.escalation.documents import LANGUAGES

@@ -17,10 +17,11 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, about_of, require
+from portal.core.actor import Act, about_of, require
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Stale
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.correspondence import validators
 from portal.correspondence.models import Mandate, Opinion
 from portal.correspondence.visibility import require_part

@@ -7,9 +7,10 @@ from datetime import date
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import documents, mandates

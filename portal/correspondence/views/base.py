@@ -11,9 +11,9 @@ from zoneinfo import ZoneInfo
 from flask import Blueprint, Response
 
 from portal.core.errors import Conflict, Invalid, Problem, ProofNeeded
-from portal.identity.views.login import keep_problems
+from portal.identity.views.base import keep_problems
 from portal.letters.views.base import house
-from portal.web.access import Form
+from portal.web.forms import Form
 from portal.web.jinja.filters import reader_zone
 from portal.web.responses import as_file
 

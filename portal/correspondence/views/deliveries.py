@@ -7,9 +7,9 @@ from flask.typing import ResponseReturnValue
 from werkzeug.datastructures import FileStorage
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, NotFound
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.correspondence import forms, service
 from portal.correspondence.models import Channel, DeliveryState, InquiryState, Sight
 from portal.correspondence.service import Attachment
@@ -17,7 +17,10 @@ from portal.correspondence.views.base import as_download, bp, instant, today
 from portal.identity import service as identity
 from portal.letters.views.base import house
 from portal.members import service as members
-from portal.web.access import Form, current_act, name_sent, route
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
+from portal.web.parameters import name_sent
 from portal.web.responses import done
 
 STATE_TONES = {

@@ -7,8 +7,8 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Permission
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.correspondence import forms, service
 from portal.correspondence.escalation import case_file as escalation_case_file
 from portal.correspondence.escalation import mandates
@@ -16,7 +16,8 @@ from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggested
 from portal.correspondence.views.base import Undone, as_download, attempt, bp, today
 from portal.drafting.docx import writer
-from portal.web.access import current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
 from portal.web.responses import done
 
 

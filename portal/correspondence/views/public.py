@@ -6,8 +6,8 @@ from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.correspondence import forms
 from portal.correspondence.escalation import documents, press
 from portal.correspondence.views.base import Undone, as_download, attempt, bp, instant
@@ -15,7 +15,8 @@ from portal.letters import embargo
 from portal.letters import service as letters
 from portal.letters.verification.service import count_check
 from portal.letters.views.base import house
-from portal.web.access import current_act, language, public, route
+from portal.web.access import public, route
+from portal.web.context import current_act, language
 from portal.web.responses import done
 
 LOCALES = {"en": "en_GB", "ja": "ja_JP"}

@@ -6,12 +6,13 @@ from flask import render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.correspondence import forms, service
 from portal.correspondence.views.base import Undone, attempt, bp
 from portal.letters import supplements as letter_supplements
-from portal.web.access import current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
 from portal.web.responses import done
 
 

@@ -11,7 +11,8 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
+from portal.core.permissions import Permission
 from portal.dashboard import charts, exports, progress
 from portal.dashboard import filters as board_lines
 from portal.dashboard import stats as gathered
@@ -21,9 +22,10 @@ from portal.dashboard.progress import Board
 from portal.dashboard.views.base import bp
 from portal.members import service as members
 from portal.signoffs.rounds import reminders
-from portal.web.access import current_act, language, route
+from portal.web.access import route
 from portal.web.components.charts import Shown
 from portal.web.components.table_view import listing
+from portal.web.context import current_act, language
 
 _STEPS = 40
 

@@ -13,11 +13,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.forms import AnswerForm
 from portal.campaigns.service import STAGE_WORDS
-from portal.campaigns.views import AnswerForm
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.dashboard import charts, exports, ical, progress
 from portal.dashboard import stats as gathered
 from portal.dashboard import todo as days
@@ -27,7 +28,8 @@ from portal.dashboard.views.base import bp
 from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
 from portal.members import service as members
-from portal.web.access import current_act, public, route, signed_in
+from portal.web.access import public, route
+from portal.web.context import current_act, signed_in
 from portal.web.jinja.filters import plain
 from portal.works.formats.spreadsheet import csv_file
 

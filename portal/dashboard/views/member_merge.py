@@ -7,15 +7,17 @@ from flask.typing import ResponseReturnValue
 from wtforms import HiddenField
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Invalid, Problem, ProofNeeded, TooMany
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.dashboard import member_merge
 from portal.dashboard.views.base import bp
-from portal.identity.views.login import keep_problems
+from portal.identity.views.base import keep_problems
 from portal.members import service as members
 from portal.members.views.affiliates import looked_for
-from portal.web.access import ProofForm, current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import ProofForm
 from portal.web.responses import done
 
 

@@ -7,14 +7,16 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns.service import STAGE_WORDS
-from portal.core.actor import Permission
 from portal.core.i18n.messages import Sentence, say
 from portal.core.normalization import Words
+from portal.core.permissions import Permission
 from portal.dashboard import search as dashboard_search
 from portal.dashboard.views.base import bp
 from portal.members import service as members
-from portal.web.access import current_act, route, whole_number
+from portal.web.access import route
 from portal.web.components import tables
+from portal.web.context import current_act
+from portal.web.parameters import whole_number
 from portal.works import service as works
 
 FEW_SUGGESTIONS = 8

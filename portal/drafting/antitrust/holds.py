@@ -12,10 +12,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say, say_n
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.drafting.antitrust.screening import Concern, Finding, from_json, touched
 from portal.drafting.models import WordingDecision, WordingHold
 from portal.drafting.text.document import Document

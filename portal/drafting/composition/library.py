@@ -11,9 +11,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.drafting.composition import custom_clauses
 from portal.drafting.composition.clauses import Clause, State, library
 from portal.drafting.models import ClauseRelease, ClauseVersion, ReleaseKind

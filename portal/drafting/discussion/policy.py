@@ -12,10 +12,12 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, Role, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.core.state_machine import move
 from portal.drafting import service
 from portal.drafting.antitrust import holds

@@ -11,7 +11,8 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion.comments import ThreadView, threads
 from portal.drafting.discussion.passages import Passages

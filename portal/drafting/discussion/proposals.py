@@ -7,10 +7,12 @@ from collections.abc import Sequence
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.core.state_machine import move
 from portal.drafting import service
 from portal.drafting.discussion.passages import text_of

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
+from portal.core.permissions import Permission
 from portal.drafting.discussion import comments as discussion_comments
 from portal.drafting.discussion import proposals
 from portal.drafting.docx.accepted_text import Found

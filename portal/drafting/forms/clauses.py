@@ -22,7 +22,8 @@ from portal.drafting.composition.clauses import Clause, Purpose, one_line
 from portal.drafting.composition.custom_clauses import MAX_ID, MAX_NOTE, MAX_TEXT
 from portal.drafting.composition.library import MAX_REASON
 from portal.drafting.filters import JURISDICTION_WORDS, PURPOSE_WORDS, TONE_WORDS
-from portal.web.access import Form, a_year_in_reach, language
+from portal.web.context import language
+from portal.web.forms import Form, a_year_in_reach
 
 LANGUAGES: Final = ("en", "ja")
 """The languages in which the association writes clauses."""

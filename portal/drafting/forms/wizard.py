@@ -16,7 +16,7 @@ from portal.core.errors import Problem
 from portal.core.i18n.messages import Sentence
 from portal.drafting.composition.brief import MAX_BYTES
 from portal.drafting.wizard.fields import CHOOSE, Group, Kind, Question, concerned, typed_of
-from portal.web.access import Form
+from portal.web.forms import Form
 
 _FEW = 4
 """Up to so many options stand side by side; more are a list to open."""

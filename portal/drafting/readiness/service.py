@@ -7,7 +7,8 @@ from datetime import date
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs

@@ -9,9 +9,9 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import SLOTS, usable
 from portal.drafting.composition.library import Version
@@ -29,8 +29,9 @@ from portal.drafting.forms.clauses import LANGUAGES, ClauseForm, ReasonForm
 from portal.drafting.service import languages_first
 from portal.drafting.text import redline
 from portal.drafting.views.base import bp
-from portal.web.access import current_act, language, route
+from portal.web.access import route
 from portal.web.components.table_view import listing
+from portal.web.context import current_act, language
 from portal.web.responses import done
 
 WORDS = {

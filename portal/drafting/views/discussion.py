@@ -13,9 +13,9 @@ from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, NotFound
 from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
@@ -25,9 +25,12 @@ from portal.drafting.service import RevisionView
 from portal.drafting.text.document import MAX_TEXT
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharedWhen
-from portal.web.access import Form, current_act, language, local_path, route
+from portal.web.access import route
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Choice, Column, Spec, arranged
+from portal.web.context import current_act, language
+from portal.web.forms import Form
+from portal.web.parameters import local_path
 from portal.web.responses import done
 
 Said = ThreadView | ProposalView

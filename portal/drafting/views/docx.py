@@ -13,9 +13,10 @@ from wtforms import FileField, HiddenField
 from wtforms.validators import Length, Regexp
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import policy
 from portal.drafting.discussion.passages import passage
@@ -33,7 +34,10 @@ from portal.drafting.views.base import bp
 from portal.drafting.views.passage import Heard
 from portal.drafting.visibility import Audience
 from portal.lib.storage.store import FileStore
-from portal.web.access import Form, current_act, name_sent, route
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
+from portal.web.parameters import name_sent
 from portal.web.responses import as_file, done
 
 AROUND: Final = 70

@@ -12,17 +12,20 @@ from wtforms.validators import DataRequired, InputRequired, Length
 from wtforms.widgets import HiddenInput
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Conflict, Invalid, Problem
 from portal.core.i18n.messages import say
 from portal.core.parsing import number_of
+from portal.core.permissions import Permission
 from portal.drafting import presence, service
 from portal.drafting.service import LetterView, StaleText, WorkingCopyText
 from portal.drafting.text import merge, plain_text
 from portal.drafting.text.plain_text import MAX_SOURCE
 from portal.drafting.text.redline import folded
 from portal.drafting.views.base import bp
-from portal.web.access import Form, current_act, is_by_itself, route
+from portal.web.access import route
+from portal.web.context import current_act, is_by_itself
+from portal.web.forms import Form
 from portal.web.responses import done
 
 

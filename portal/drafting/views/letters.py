@@ -10,9 +10,9 @@ from wtforms.validators import Length, Optional
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Permission
 from portal.core.errors import Invalid
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.brief import MAX_BYTES, read_toml
 from portal.drafting.composition.missing_exhibits import described
@@ -20,7 +20,9 @@ from portal.drafting.discussion.proposal_queries import said_at
 from portal.drafting.service import languages_first
 from portal.drafting.views.base import bp
 from portal.drafting.wizard import examples
-from portal.web.access import Form, current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
+from portal.web.forms import Form
 from portal.web.responses import done
 
 

@@ -12,9 +12,9 @@ from wtforms import RadioField, TextAreaField
 from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Invalid
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
 from portal.drafting.discussion.policy import MAX_WORDS, Rules
@@ -25,7 +25,9 @@ from portal.drafting.text.document import MAX_TEXT
 from portal.drafting.text.edits import Change, ChangeKind
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharedWhen
-from portal.web.access import Form, current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
+from portal.web.forms import Form
 from portal.web.responses import done
 
 _ADDRESS = "/revisions/<revision_id>/passages/<section_id>/<block_id>"

@@ -12,16 +12,18 @@ from wtforms.validators import DataRequired, Length
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.antitrust import holds as antitrust_holds
 from portal.drafting.antitrust.screening import MEANINGS
 from portal.drafting.readiness import service as readines_service
 from portal.drafting.readiness.checks import Item
 from portal.drafting.views.base import bp
-from portal.web.access import Form, current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
 from portal.web.responses import done
 
 THINGS: Final = {

@@ -8,13 +8,15 @@ from flask import current_app, render_template, request, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.service import RevisionView, languages_first
 from portal.drafting.text.redline import folded
 from portal.drafting.views.base import bp
 from portal.members import service as members
-from portal.web.access import current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
 from portal.web.jinja.filters import style
 
 

@@ -10,11 +10,11 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import Sentence, say, text_in
 from portal.core.i18n.salutations import listed
 from portal.core.parsing import number_of
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.brief import read_toml
 from portal.drafting.composition.brief_parser import toml_of
@@ -36,7 +36,8 @@ from portal.drafting.wizard.fields import Group, changed_rows, concerned, put
 from portal.drafting.wizard.questions import LAWS, LISTS, answers, first_answers, questions
 from portal.drafting.wizard.service import Guided, StaleStep
 from portal.drafting.wizard.steps import ASKED, EXAMPLES, TITLES, Step, assembled, step_of
-from portal.web.access import current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
 from portal.web.responses import as_file, done
 
 

@@ -11,10 +11,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import canonical
 from portal.core.errors import Invalid, Problem, Stale
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.brief import MAX_BYTES, from_json
 from portal.drafting.composition.clauses import usable

@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from flask import current_app, render_template, request
+from flask import render_template, request
 from flask.typing import ResponseReturnValue
-from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import Sentence, say_n
+from portal.core.permissions import Permission
 from portal.evidence import service
 from portal.evidence.forms import RowForm
 from portal.evidence.service import Described
 from portal.evidence.views.base import bp, files
-from portal.web.access import Form, current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
+from portal.web.hooks import get_hooks
 from portal.web.responses import done
 
 EMPTY: Final = 4
@@ -78,9 +81,7 @@ def several(campaign_id: str) -> ResponseReturnValue:
 
 
 def _rows(act: Act, campaign_id: str) -> list[Row]:
-    find: Callable[[Session, Act, str], Sequence[Described]]
-    find = current_app.extensions["rensho-described-exhibits"]
-    described = db.read(find, act, campaign_id)
+    described = db.read(get_hooks().list_missing_exhibits, act, campaign_id)
     if described:
         return [Row(RowForm.of(f"exhibit{one.number}-", one), one) for one in described]
     return [Row(RowForm.of(f"more{place}-", None)) for place in range(1, EMPTY + 1)]

@@ -13,14 +13,16 @@ from wtforms.validators import Length, Optional
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say, text_in
+from portal.core.permissions import Permission
 from portal.evidence import service, takedown_formats, takedowns
 from portal.evidence.forms import ExhibitForm
 from portal.evidence.views.base import bp, files
 from portal.members import service as members
-from portal.web.access import Form, current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
+from portal.web.forms import Form
 from portal.web.responses import as_file, done
 
 

@@ -16,9 +16,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import FRESH, Act, Factor, FactorKind, Permission, Proof, new_id
+from portal.core.actor import Act, Factor, FactorKind, Proof
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import FRESH, Permission
 from portal.identity.login.service import check_own_password
 from portal.identity.mfa.service import about_factors, held
 from portal.identity.mfa.verification import Answer, Purpose, ask, check

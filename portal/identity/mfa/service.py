@@ -17,9 +17,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind, Permission, about_of, new_id, require
+from portal.core.actor import Act, Factor, FactorKind, about_of, require
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.identity import challenges
 from portal.identity.mfa import passkeys, totp
 from portal.identity.models import Passkey, Person, RecoveryCode, SignInSession, Totp

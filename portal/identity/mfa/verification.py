@@ -14,9 +14,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind, new_id
+from portal.core.actor import Act, Factor, FactorKind
 from portal.core.errors import Conflict, Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
 from portal.identity import challenges, rate_limits
 from portal.identity.mfa import passkeys, totp
 from portal.identity.mfa import service as mfa

@@ -17,8 +17,9 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
 from portal.core.i18n.messages import Sentence
+from portal.core.ids import new_id
 from portal.identity import rate_limits
 from portal.identity.models import AccountEvent, Person
 from portal.identity.people.email_addresses import address_key

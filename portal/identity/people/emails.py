@@ -10,7 +10,8 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
+from portal.core.ids import new_id
 from portal.identity.models import Person
 from portal.identity.people.user_agents import device
 from portal.notifications import outbox

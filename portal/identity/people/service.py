@@ -12,10 +12,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core import normalization
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
 from portal.core.errors import Conflict, Forbidden, Invalid, Problem
 from portal.core.i18n.dates import CALENDARS, zones
 from portal.core.i18n.messages import LANGUAGES, Sentence, say
+from portal.core.ids import new_id
 from portal.identity.models import Person
 from portal.identity.people import passwords
 from portal.identity.people.email_addresses import address_key, address_problem

@@ -9,9 +9,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Permission, about_of, require
+from portal.core.actor import Act, about_of, require
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.identity.mfa.service import held
 from portal.identity.models import OidcIdentity, OidcProvider, Person
 from portal.identity.people.service import own

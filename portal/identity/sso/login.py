@@ -21,9 +21,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import FRESH, Act, Factor, FactorKind, Permission, about_of, new_id, require
+from portal.core.actor import Act, Factor, FactorKind, about_of, require
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import FRESH, Permission
 from portal.identity import challenges, rate_limits
 from portal.identity.models import OidcIdentity, OidcProvider, Person
 from portal.identity.people import service as people

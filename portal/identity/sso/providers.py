@@ -15,10 +15,12 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.config import Settings
-from portal.core.actor import Act, FactorKind, Permission, about_of, new_id, require
+from portal.core.actor import Act, FactorKind, about_of, require
 from portal.core.encryption import Secrets, box
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.identity import sessions
 from portal.identity.models import OidcIdentity, OidcProvider, Person, SignInSession
 from portal.identity.people.email_addresses import domain_key, domain_of

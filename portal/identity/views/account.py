@@ -9,16 +9,17 @@ from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, Problem, TooMany
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import AccountForm, FactorForm, PasswordForm, RenameForm
 from portal.identity.people import passwords
 from portal.identity.views import security as safety_pages
-from portal.identity.views.login import bp, keep_problems
+from portal.identity.views.base import bp, keep_problems
 from portal.notifications import delivery, mailer
-from portal.web.access import current_act, keep_token, language, route, signed_in
+from portal.web.access import route
+from portal.web.context import current_act, keep_token, language, signed_in
 from portal.web.jinja.filters import style
 from portal.web.responses import done, waiting
 

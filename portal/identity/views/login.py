@@ -7,9 +7,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from flask import (
-    Blueprint,
     Response,
-    current_app,
     g,
     redirect,
     render_template,
@@ -21,38 +19,28 @@ from flask.typing import ResponseReturnValue
 from flask_login import current_user, login_user, logout_user
 
 from portal import db
-from portal.core.actor import FactorKind, Permission, about_typed, system_act
+from portal.core.actor import FactorKind, about_typed, system_act
 from portal.core.errors import Forbidden, Invalid, NotFound, Problem, Refused, TooMany
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import PasskeyForm, SecondForm, SignInForm
-from portal.web.access import (
-    SEAT_FIELD,
+from portal.identity.views.base import bp
+from portal.web.access import public
+from portal.web.context import (
     SignedIn,
     SignInNeeded,
     current_act,
     forget_language,
     keep_token,
     language,
-    local_path,
-    public,
     signed_in,
 )
 from portal.web.form_recovery import Kept, kept, readable_path, unsealed
+from portal.web.forms import SEAT_FIELD
+from portal.web.hooks import get_hooks
+from portal.web.parameters import local_path
 from portal.web.responses import done, refused, waiting, wants_json
-
-bp = Blueprint("identity", __name__)
-
-
-def keep_problems(form: Any, error: Invalid) -> tuple[Problem, ...]:
-    """Put each problem at its field of *form*; those without a field are returned."""
-    rest = []
-    for problem in error.problems:
-        if isinstance(problem.where, str) and problem.where in form:
-            form[problem.where].errors = [*form[problem.where].errors, problem.sentence.render(language())]
-        else:
-            rest.append(problem)
-    return tuple(rest)
 
 
 def enter(entered: identity.Entered, name: str = "", email: str = "") -> None:
@@ -246,7 +234,7 @@ def offer_again(again: Kept, entered: identity.Entered) -> ResponseReturnValue:
     seat_id = dict(again.fields).get(SEAT_FIELD)
     if seat_id:
         act = replace(current_act(), person_id=entered.person_id)
-        if token := current_app.extensions["rensho-take-seat"](act, entered.session_id, seat_id):
+        if token := get_hooks().resume_seat(act, entered.session_id, seat_id):
             keep_token(token)
     g.pop("_login_user", None)  # read afresh, with the seat
     g.pop("csrf_token", None)  # that of the stranger's session, which is gone

@@ -5,29 +5,26 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from flask import Response, current_app, redirect, render_template, request, url_for
+from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from markupsafe import Markup
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, Refused, TooMany
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import FactorForm, RenameForm, SecondForm, SetUpForm
 from portal.identity.mfa import totp
-from portal.identity.views.login import answer_of, bp, keep_problems, offer_again, told
-from portal.web.access import (
-    SecondFactorNeeded,
-    current_act,
-    keep_token,
-    local_path,
-    public,
-    route,
-    signed_in,
-)
+from portal.identity.views.base import bp, keep_problems
+from portal.identity.views.login import answer_of, offer_again, told
+from portal.web.access import public, route
+from portal.web.context import SecondFactorNeeded, current_act, keep_token, signed_in
 from portal.web.form_recovery import Kept, kept, readable_path, unsealed
+from portal.web.hooks import get_hooks
 from portal.web.local_access import is_demo_available
+from portal.web.parameters import local_path
 from portal.web.responses import as_file, done, refused, wants_json
 
 _DEVICES = {
@@ -182,8 +179,7 @@ def _proved() -> Act:
 
 def _needed() -> bool:
     """Whether the signed-in person has to keep a second factor."""
-    found: bool = current_app.extensions["rensho-needs-second"](signed_in().person_id)
-    return found
+    return get_hooks().needs_second_factor(signed_in().person_id)
 
 
 @route(bp, "/account/passkeys/<passkey_id>/name", Permission.own_account_use, methods=["POST"])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import timedelta
 from typing import Any, TypeVar
 
 from flask import Response, current_app, redirect, render_template, request, url_for
@@ -14,13 +13,17 @@ from wtforms import PasswordField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
-from portal.core.actor import Act, FactorKind, Permission
+from portal.core.actor import Act, FactorKind
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, Refused, TooMany
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.identity import rate_limits
 from portal.identity import service as identity
-from portal.identity.views.login import bp, keep_problems
-from portal.web.access import Form, ProofForm, current_act, keep_token, public, route, signed_in
+from portal.identity.views.base import bp, keep_problems
+from portal.web.access import public, route
+from portal.web.context import current_act, keep_token, signed_in
+from portal.web.forms import Form, ProofForm
+from portal.web.hooks import get_hooks
 from portal.web.responses import done, waiting
 
 Found = TypeVar("Found")
@@ -249,8 +252,7 @@ EVENT_WORDS: dict[identity.EventKind, Sentence] = {
 @route(bp, "/account/events", Permission.own_account_use)
 def account_events() -> ResponseReturnValue:
     """What happened with one's own account, as far as it is kept."""
-    kept: Callable[[str], timedelta] = current_app.extensions["rensho-kept"]
     return render_template(
         "identity/events.html", events=db.read(identity.account_events, current_act()),
-        event_words=EVENT_WORDS, days=kept("account_events").days,
+        event_words=EVENT_WORDS, days=get_hooks().read_retention_period("account_events").days,
     )  # fmt: skip

@@ -14,14 +14,19 @@ from wtforms.validators import InputRequired, Length
 
 from portal import db
 from portal.config import Settings
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Invalid, Problem, ProofNeeded, Refused, TooMany
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.sso import login
 from portal.identity.sso.errors import NotBelieved
-from portal.identity.views.login import bp, enter, keep_problems
-from portal.web.access import Form, ProofForm, current_act, keep_token, local_path, public, route, signed_in
+from portal.identity.views.base import bp, keep_problems
+from portal.identity.views.login import enter
+from portal.web.access import public, route
+from portal.web.context import current_act, keep_token, signed_in
+from portal.web.forms import Form, ProofForm
+from portal.web.hooks import get_hooks
+from portal.web.parameters import local_path
 from portal.web.responses import done, refused, wants_json
 
 _BROWSER = "oidc"
@@ -35,8 +40,7 @@ def setup() -> identity.Setup:
 
 
 def _registry() -> identity.Registry:
-    found: identity.Registry = current_app.extensions["rensho-doors"]
-    return found
+    return get_hooks().sso_registry
 
 
 def _browser() -> str:

@@ -16,10 +16,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import say, say_n
+from portal.core.permissions import Permission
 from portal.evidence import service as evidence
 from portal.letters import service
 from portal.letters.bundles import archive

@@ -13,9 +13,10 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.letters.installation import House
 from portal.letters.issuance import snapshot
 from portal.letters.pdf.letter import letter_pdf

@@ -13,9 +13,10 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence
+from portal.core.permissions import Permission
 from portal.letters.models import Issue
 from portal.letters.record.schema import SHOWN, Consent, Edition
 from portal.letters.register import queries

@@ -11,13 +11,15 @@ from flask_wtf.file import FileField
 from wtforms import BooleanField
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.letters import letterhead
 from portal.letters.views.base import bp, house
 from portal.members import service as members
-from portal.web.access import Form, current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
 from portal.web.responses import done
 
 

@@ -13,10 +13,10 @@ from wtforms import SelectField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Invalid, NotFound, Problem, ProofNeeded, Refused
 from portal.core.i18n.messages import say
-from portal.identity.views.login import keep_problems
+from portal.core.permissions import Permission
+from portal.identity.views.base import keep_problems
 from portal.letters import service, supplements
 from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.issuance import preview
@@ -26,7 +26,9 @@ from portal.letters.register import withdrawals
 from portal.letters.verification import service as verification
 from portal.letters.views.base import bp, house
 from portal.tasks import service as tasks
-from portal.web.access import Form, ProofForm, current_act, public, route
+from portal.web.access import public, route
+from portal.web.context import current_act
+from portal.web.forms import Form, ProofForm
 from portal.web.responses import done
 
 

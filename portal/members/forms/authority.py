@@ -9,10 +9,11 @@ from flask_wtf.file import MultipleFileField
 from wtforms import DateField, HiddenField, RadioField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
-from portal.core.actor import Permission
+from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.authority_rules import MAX_BYTES, MAX_FILES, MAX_REASON, MAX_WORDS
-from portal.web.access import Form, ProofForm, a_year_in_reach, language
+from portal.web.context import language
+from portal.web.forms import Form, ProofForm, a_year_in_reach
 from portal.web.jinja.filters import reader_zone
 
 _ACCEPTED = {"accept": "application/pdf,image/png,image/jpeg"}

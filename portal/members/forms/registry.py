@@ -22,9 +22,10 @@ from wtforms import (
 from wtforms.validators import InputRequired, Length, NumberRange, Optional, ValidationError
 from wtforms.widgets import CheckboxInput, ListWidget
 
-from portal.core.actor import MEMBER_ROLES, STAFF_ROLES, Permission, Role
+from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
-from portal.web.access import Form, ProofForm, language
+from portal.web.context import language
+from portal.web.forms import Form, ProofForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _KINDS = [("company", _l("Company")), ("association", _l("Association"))]

@@ -14,10 +14,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core import normalization
-from portal.core.actor import MEMBER_ROLES, Act, Permission, Role, about_of, require
+from portal.core.actor import Act, about_of, require
 from portal.core.digest import digest_of
 from portal.core.errors import Invalid, Problem, Refused, Stale
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import MEMBER_ROLES, Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView, MemberView, original_language
 from portal.members.invitations.bulk_parser import InvitationLine

@@ -13,9 +13,9 @@ from typing import Final
 
 from babel import Locale
 
-from portal.core.actor import MEMBER_ROLES, Role
 from portal.core.errors import Problem
 from portal.core.i18n.messages import LANGUAGES, Sentence, say
+from portal.core.permissions import MEMBER_ROLES, Role
 from portal.identity.people.email_addresses import address_key, address_problem
 from portal.lib.spreadsheets.reader import ReadError, open_table
 from portal.members.dto import ROLE_WORDS

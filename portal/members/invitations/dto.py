@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members.dto import InvitationView
 from portal.members.invitations.schedule import next_reminder, schedule

@@ -10,9 +10,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, Role, about_of, about_typed
+from portal.core.actor import Act, about_of, about_typed
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission, Role
 from portal.core.state_machine import move
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView

@@ -21,19 +21,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import (
-    Act,
-    Factor,
-    FactorKind,
-    Permission,
-    Role,
-    about_of,
-    about_typed,
-    new_id,
-    require,
-)
+from portal.core.actor import Act, Factor, FactorKind, about_of, about_typed, require
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import LANGUAGES, SOURCE, Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.core.state_machine import move
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, address_problem

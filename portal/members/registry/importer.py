@@ -12,10 +12,11 @@ from dataclasses import dataclass
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.errors import Invalid, Problem, Stale
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.members.dto import MemberView
 from portal.members.registry import service as registry
 from portal.members.registry import spreadsheet

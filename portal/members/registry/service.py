@@ -12,9 +12,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core import normalization
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Invalid, NotFound, Stale
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
 from portal.members.models import Association, Member, MemberKind, Merged
 from portal.members.names import OrderRule, ordered

@@ -15,10 +15,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import STAFF_ROLES, Act, Permission, Role, about_of, new_id, require
+from portal.core.actor import Act, about_of, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem, Stale
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import STAFF_ROLES, Permission, Role
 from portal.identity import service as identity
 from portal.members.authority_rules import (
     MAX_FILES,

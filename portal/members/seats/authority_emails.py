@@ -10,7 +10,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
+from portal.core.permissions import Role
 from portal.members.authority_rules import WARN_BEFORE
 from portal.members.dto import ClaimView, SeatView
 from portal.members.models import Authority, AuthorityState, Seat

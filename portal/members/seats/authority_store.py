@@ -8,8 +8,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
 from portal.core.state_machine import move
 from portal.identity import service as identity
 from portal.members.authority_rules import AuthorityKind, Basis

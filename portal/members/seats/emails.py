@@ -6,7 +6,8 @@ from typing import Final, Literal
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
+from portal.core.ids import new_id
 from portal.identity import service as identity
 from portal.members.models import Seat
 from portal.members.registry.service import member_names

@@ -10,19 +10,11 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import (
-    MEMBER_ROLES,
-    STAFF_ROLES,
-    Act,
-    Permission,
-    Role,
-    about_of,
-    about_typed,
-    new_id,
-    require,
-)
+from portal.core.actor import Act, about_of, about_typed, require
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.identity import service as identity
 from portal.members.authority_rules import BINDING, MAX_WORDS, Basis, Standing, effective
 from portal.members.dto import Recipient, SeatView

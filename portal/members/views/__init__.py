@@ -10,7 +10,7 @@ from portal.members.views import (
     seat_management,
     sso,
 )
-from portal.members.views.seat_management import bp
+from portal.members.views.base import bp
 
 __all__ = [
     "accept_invitation",

@@ -17,8 +17,10 @@ from portal.identity.views import login
 from portal.identity.views.security import behind_link, secretive
 from portal.members import service as members
 from portal.members.forms.registry import AcceptForm, DeclineForm, RedirectForm
-from portal.members.views.seat_management import act_from, bp, problems_of
-from portal.web.access import Form, current_act, public, signed_in
+from portal.members.views.base import act_from, bp, problems_of
+from portal.web.access import public
+from portal.web.context import current_act, signed_in
+from portal.web.forms import Form
 from portal.web.responses import done
 
 

@@ -9,13 +9,15 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Forbidden, Invalid, Problem, ProofNeeded, TooMany
 from portal.core.i18n.messages import Sentence, say
-from portal.identity.views.login import keep_problems
+from portal.core.permissions import Permission
+from portal.identity.views.base import keep_problems
 from portal.members import service as members
-from portal.members.views.seat_management import bp
-from portal.web.access import ProofForm, current_act, route
+from portal.members.views.base import bp
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import ProofForm
 from portal.web.responses import done
 
 

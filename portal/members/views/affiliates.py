@@ -6,12 +6,14 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.members.views.seat_management import bp
-from portal.web.access import Form, current_act, route
+from portal.members.views.base import bp
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
 from portal.web.responses import done
 
 

@@ -11,15 +11,18 @@ from flask import current_app, render_template, request, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission, Role
+from portal.core.actor import Act
 from portal.core.errors import NotFound, Problem, Refused
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission, Role
 from portal.members import service as members
 from portal.members.forms.authority import AskForm, ClaimForm, DecideForm, MoreForm, WithdrawForm, uploads_of
 from portal.members.seats.authority import Files
 from portal.members.seats.service import require_administrator
-from portal.members.views.seat_management import bp, problems_of
-from portal.web.access import Form, current_act, route
+from portal.members.views.base import bp, problems_of
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
 from portal.web.responses import done
 
 

@@ -6,14 +6,15 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import Conflict, Forbidden, Invalid, Problem, ProofNeeded, Refused, TooMany
 from portal.core.i18n.messages import say, say_n
+from portal.core.permissions import Permission
 from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
 from portal.members.forms.registry import AddressForm, InviteManyForm, NamedForm
-from portal.members.views.seat_management import bp, home_of, problems_of
-from portal.web.access import current_act, route
+from portal.members.views.base import bp, home_of, problems_of
+from portal.web.access import route
+from portal.web.context import current_act
 from portal.web.responses import done
 
 

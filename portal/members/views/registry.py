@@ -8,19 +8,22 @@ from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Conflict, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say, say_n
-from portal.identity.views.login import keep_problems
+from portal.core.permissions import Permission
+from portal.identity.views.base import keep_problems
 from portal.members import filters
 from portal.members import service as members
 from portal.members.forms.registry import AssociationForm, ConfirmForm, ImportForm, MemberForm
 from portal.members.names import looked_up_in
 from portal.members.registry.spreadsheet import problems_of
-from portal.members.views.seat_management import bp
-from portal.web.access import Form, current_act, language, route
+from portal.members.views.base import bp
+from portal.web.access import route
 from portal.web.components import tables
 from portal.web.components.table_view import Listing, listing
+from portal.web.context import current_act, language
+from portal.web.forms import Form
 from portal.web.responses import done
 
 

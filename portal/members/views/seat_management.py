@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from flask import Blueprint, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import (
-    Busy,
     Conflict,
     Forbidden,
     Invalid,
@@ -19,34 +17,17 @@ from portal.core.errors import (
     TooMany,
 )
 from portal.core.i18n.messages import Sentence, say
-from portal.identity.views.login import keep_problems
+from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.authority_rules import BINDING
 from portal.members.forms.registry import ChooseForm, EndForm, HandOverForm, InviteForm, SeatForm
 from portal.members.invitations.handover import HAND_OVER
 from portal.members.seats.service import END, ROLES, require_administrator
-from portal.web.access import Form, current_act, keep_token, local_path, route, signed_in
+from portal.members.views.base import act_from, bp, home_of, problems_of
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.parameters import local_path
 from portal.web.responses import done
-
-bp = Blueprint("members", __name__)
-
-
-def home_of(member_id: str | None) -> tuple[str, dict[str, str]]:
-    """Endpoint and values of the page with the seats of a member, or of the association."""
-    return ("members.show", {"member_id": member_id}) if member_id else ("members.association", {})
-
-
-def problems_of(form: Form, error: Refused) -> tuple[Problem, ...]:
-    """A refusal as problems of the form: at their fields, or above (for this room's pages).
-
-    `Busy` is raised on: nothing is wrong with the form, and it may even have been carried out.
-    """
-    if isinstance(error, Busy):
-        raise error
-    if isinstance(error, Invalid):
-        return keep_problems(form, error)
-    return (Problem("", error.sentence),)
-
 
 # --- inviting -------------------------------------------------------------------------------------
 
@@ -120,12 +101,6 @@ def seats() -> ResponseReturnValue:
         return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
     mine = db.read(lambda session, act: members.seats_of(session, act.person_id or ""), act)
     return render_template("members/seats.html", form=form, seats=mine, words=members.ROLE_WORDS, act=act)
-
-
-def act_from(seat_id: str) -> None:
-    """Let this browser act from another seat from now on; its session gets another token."""
-    entered = db.run(members.choose_seat, current_act(), session_id=signed_in().session_id, seat_id=seat_id)
-    keep_token(entered.token)
 
 
 @route(bp, "/seats/<seat_id>", Permission.seat_manage, methods=["GET", "POST"])

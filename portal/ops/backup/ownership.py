@@ -13,7 +13,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
+from portal.core.ids import new_id
 from portal.letters.installation import House
 
 PUT_BACK: Final = "backup:installation:restored"

@@ -18,9 +18,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, new_id, system_act
+from portal.core.actor import Act, system_act
 from portal.core.errors import Refused
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
 from portal.letters.installation import House
 from portal.lib.storage.backend import OutOfReach
 from portal.signoffs import metrics as votes

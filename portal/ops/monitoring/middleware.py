@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from flask import request
 
-from portal.core.actor import new_id
 from portal.core.correlation import caused_by
-from portal.web.access import ID_IN_ENVIRON
+from portal.core.ids import new_id
+from portal.web.context import ID_IN_ENVIRON
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment

@@ -9,7 +9,8 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, Role
+from portal.core.actor import Act
+from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
 from portal.members import service as members

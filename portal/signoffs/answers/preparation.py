@@ -17,9 +17,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, Role, new_id, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Forbidden
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import emails, tally

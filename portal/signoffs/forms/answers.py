@@ -16,12 +16,13 @@ from wtforms import (
 )
 from wtforms.validators import InputRequired, Length, Optional
 
-from portal.core.actor import Permission, about_of
+from portal.core.actor import about_of
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.signoffs.models import CloseCode, Decision, RoundState, Visibility
 from portal.signoffs.receipts.document import Shown, about
 from portal.signoffs.receipts.labels import ANSWERS
-from portal.web.access import Form, ProofForm, a_year_in_reach
+from portal.web.forms import Form, ProofForm, a_year_in_reach
 
 DECISIONS: Final[Mapping[Decision, tuple[Sentence, str]]] = {
     Decision.approve: (ANSWERS["approve"], "good"),

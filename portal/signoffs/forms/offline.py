@@ -18,11 +18,11 @@ from wtforms import (
 )
 from wtforms.validators import InputRequired, Length, Optional
 
-from portal.core.actor import Permission
+from portal.core.permissions import Permission
 from portal.signoffs.models import Decision
 from portal.signoffs.offline.validation import MAX_NAME, Channel, Heard
 from portal.signoffs.receipts.document import Shown
-from portal.web.access import Form, ProofForm, a_year_in_reach
+from portal.web.forms import Form, ProofForm, a_year_in_reach
 from portal.web.jinja.filters import reader_zone
 
 

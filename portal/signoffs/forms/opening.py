@@ -17,7 +17,7 @@ from portal.signoffs.models import Visibility
 from portal.signoffs.quorum.builder import Part, from_rule
 from portal.signoffs.quorum.evaluation import parse_rule
 from portal.signoffs.service import Seen, Terms
-from portal.web.access import Form, a_year_in_reach
+from portal.web.forms import Form, a_year_in_reach
 from portal.web.jinja.filters import reader_zone
 
 PRESETS: Final[Mapping[str, Sentence]] = {

@@ -7,9 +7,10 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import say
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView, SignoffView

@@ -19,10 +19,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, about_of, new_id, require
+from portal.core.actor import Act, about_of, require
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.authority_rules import same_name
 from portal.members.seats.authority import Files

@@ -16,10 +16,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, Role, require, system_act
+from portal.core.actor import Act, require, system_act
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Invalid, Problem
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission, Role
 from portal.core.state_machine import move
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally

@@ -14,9 +14,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Invalid, Problem, Stale
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import Extension, RoundView

@@ -12,10 +12,12 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Invalid, Problem, Stale
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import consents, emails, tally
 from portal.signoffs.dto import RoundView

@@ -16,10 +16,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, Role, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.i18n.dates import zone_of_country
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members

@@ -17,9 +17,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, Role, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members

@@ -10,8 +10,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
 from portal.core.digest import digest_of
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.readiness import service as readiness
 from portal.members import service as members

@@ -6,9 +6,11 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission, new_id
+from portal.core.actor import Act
 from portal.core.errors import NotFound, Problem, Refused, Stale
 from portal.core.i18n.messages import Sentence, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
 from portal.members import names
@@ -19,7 +21,8 @@ from portal.signoffs.answers.service import ANSWER_MOVED
 from portal.signoffs.forms.answers import LiftForm, SignForm, WithdrawForm
 from portal.signoffs.preconditions import MOVED, WITHDRAWING_MOVED, shown_now, withdrawing_now
 from portal.signoffs.views.base import bp, problems_of, show_now, signed_revision, with_
-from portal.web.access import current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
 from portal.web.responses import done
 from portal.works import service as works
 

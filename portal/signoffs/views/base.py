@@ -9,9 +9,10 @@ from flask import Blueprint
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Busy, Invalid, Problem, Refused
 from portal.core.i18n.messages import Sentence
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
 from portal.signoffs import service
@@ -20,7 +21,8 @@ from portal.signoffs.forms.answers import CLOSE_CODES, DECISIONS, STATES, VISIBI
 from portal.signoffs.receipts.labels import CONSENTS, GIVEN
 from portal.signoffs.rounds.coalition import in_words
 from portal.signoffs.rounds.frame import order_sentence
-from portal.web.access import Form, current_act, language
+from portal.web.context import current_act, language
+from portal.web.forms import Form
 
 bp = Blueprint("signoffs", __name__)
 bp.add_app_template_filter(in_words, "behalf")  # for the page of a published letter

@@ -12,9 +12,10 @@ from wtforms.validators import InputRequired, Length, Optional
 
 from portal import db
 from portal.config import Settings
-from portal.core.actor import Act, Permission, about_of
+from portal.core.actor import Act, about_of
 from portal.core.errors import NotFound, Problem, Refused
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import corrections as drafts
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
@@ -25,7 +26,9 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.preconditions import MOVED
 from portal.signoffs.seat_check import is_same_person
 from portal.signoffs.views.base import bp, problems_of, show_now, with_
-from portal.web.access import Form, ProofForm, current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
+from portal.web.forms import Form, ProofForm
 from portal.web.responses import done
 
 

@@ -8,9 +8,10 @@ from flask import render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Problem, Refused
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
 from portal.signoffs import service
@@ -18,7 +19,8 @@ from portal.signoffs.answers.coalition_preview import as_it_stands
 from portal.signoffs.forms.answers import CountersignForm, RefuseForm
 from portal.signoffs.preconditions import MOVED
 from portal.signoffs.views.base import bp, headings, problems_of, show_now, with_
-from portal.web.access import current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
 from portal.web.jinja.filters import language_in_words
 from portal.web.responses import done
 

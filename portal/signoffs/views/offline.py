@@ -8,9 +8,11 @@ from flask import current_app, render_template, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission, new_id
+from portal.core.actor import Act
 from portal.core.errors import NotFound, Problem, Refused
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
 from portal.members.forms.authority import uploads_of
@@ -20,7 +22,8 @@ from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import CHANNEL_WORDS, Channel
 from portal.signoffs.preconditions import MOVED, shown_now, submission_now
 from portal.signoffs.views.base import bp, headings, problems_of, show_now, with_
-from portal.web.access import current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
 from portal.web.responses import done
 
 

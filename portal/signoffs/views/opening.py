@@ -11,9 +11,10 @@ from flask import current_app, render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Invalid, Problem, Refused
 from portal.core.i18n.messages import LANGUAGES, Sentence, say
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
 from portal.signoffs import service
@@ -26,7 +27,9 @@ from portal.signoffs.rounds.opening import MOVED
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule, roll_digest, roll_now
 from portal.signoffs.views.base import bp, problems_of, show_now, with_
-from portal.web.access import current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
+from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import reader_zone
 from portal.web.responses import done
 
@@ -156,8 +159,7 @@ def _page(act: Act, letter: drafting.LetterView, form: RoundForm, sheet: _Sheet)
 
 def _seal(act: Act) -> SealFacts:
     """The key that the letter would be sealed with, which the room of the letters has."""
-    found: SealFacts = current_app.extensions["rensho-seal"](act.at)
-    return found
+    return get_hooks().describe_seal(act.at)
 
 
 def _moved(form: RoundForm, looked: service.Outlook, *, whole: bool) -> tuple[Problem, ...]:

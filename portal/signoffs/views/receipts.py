@@ -9,14 +9,15 @@ from flask import Response, current_app, render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.digest import canonical
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.receipts.labels import FACTORS
 from portal.signoffs.views.base import bp
-from portal.web.access import current_act, language, route
+from portal.web.access import route
+from portal.web.context import current_act, language
 
 
 @route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)

@@ -10,17 +10,18 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import NotFound, Problem, Refused
 from portal.core.i18n.messages import Sentence, say, say_n
 from portal.core.parsing import instant_of
+from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.forms.answers import ExtendForm
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp, problems_of
 from portal.signoffs.views.rounds import show_problems
-from portal.web.access import current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
 from portal.web.jinja.filters import reader_zone
 from portal.web.responses import done
 

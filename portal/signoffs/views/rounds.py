@@ -6,14 +6,16 @@ from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import NotFound, Problem, Refused
 from portal.core.i18n.messages import Sentence, say
+from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.forms.answers import AnswerForm, CancelForm
 from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp, headings, problems_of
-from portal.web.access import current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
 from portal.web.responses import done
 
 

@@ -6,10 +6,11 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
+from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.views.base import bp
-from portal.web.access import current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
 
 
 @route(bp, "/rounds/<round_id>/what-if", Permission.countersignature_read)

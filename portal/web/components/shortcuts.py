@@ -12,9 +12,9 @@ from typing import Final
 
 from flask import url_for
 
-from portal.core.actor import Permission
 from portal.core.i18n.messages import Sentence, say
-from portal.web.access import current_act
+from portal.core.permissions import Permission
+from portal.web.context import current_act
 
 
 @dataclass(frozen=True)

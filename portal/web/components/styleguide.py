@@ -31,15 +31,16 @@ from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.config import Settings
 from portal.core import normalization
-from portal.core.actor import Permission
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.lib.charts import bars
 from portal.lib.charts.shapes import Said
-from portal.web.access import Form, public
+from portal.web.access import public
 from portal.web.components.charts import Shown, drawings, table
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Choice, Column, Slice, Spec
+from portal.web.forms import Form
 
 bp = Blueprint("styleguide", __name__)
 

@@ -13,7 +13,7 @@ from jinja2 import Template
 from markupsafe import Markup
 
 from portal.core.i18n import messages
-from portal.web.access import language
+from portal.web.context import language
 
 
 class Templates(Environment):

@@ -27,7 +27,8 @@ from portal.core.i18n.salutations import (
     name_language,
     runs_to_left,
 )
-from portal.web.access import language, signed_in
+from portal.web.context import language, signed_in
+from portal.web.hooks import get_hooks
 
 THEMES: Final = ("light", "dark")
 """What a person may choose besides what the device says."""
@@ -46,7 +47,7 @@ def style() -> Style:
     if "date_style" not in g:
         who = signed_in() if current_user and current_user.is_authenticated else None
         settings: Settings = current_app.extensions["rensho-settings"]
-        calendar = (who.calendar if who else None) or current_app.extensions["rensho-calendar"]()
+        calendar = (who.calendar if who else None) or get_hooks().get_default_calendar()
         zone = who.timezone if who and who.timezone in zones() else settings.timezone
         g.date_style = Style(language(), zone, calendar == "era")
     own: Style = g.date_style

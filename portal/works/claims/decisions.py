@@ -10,8 +10,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
 from portal.core.digest import digest_bytes, digest_of
+from portal.core.ids import new_id
 from portal.works.claim_rules import Answer, Ruling
 from portal.works.claims.legacy_keys import earlier_key
 from portal.works.dto import Claim

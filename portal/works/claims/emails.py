@@ -10,7 +10,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import POLICY, Act, Permission
+from portal.core.actor import Act
+from portal.core.permissions import POLICY, Permission
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.works.claim_rules import Own, seen_by

@@ -17,9 +17,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.works.claim_rules import NOT_OURS, Answer, find, seen_by
 from portal.works.claims import decisions
 from portal.works.claims.decisions import Decided, keys_in, known_by

@@ -10,10 +10,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_of
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence
+from portal.core.permissions import Permission
 from portal.works.dto import NumberedRow
 from portal.works.fields.validation import Works
 from portal.works.fields.work import WorkRow

@@ -12,9 +12,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import from_json
+from portal.core.permissions import Permission
 from portal.works.dto import NumberedRow, ToMend
 from portal.works.fields.columns import Column
 from portal.works.lists import service as lists

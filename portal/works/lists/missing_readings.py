@@ -10,9 +10,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say
+from portal.core.permissions import Permission
 from portal.works.fields import cell_parsers, readings
 from portal.works.fields.columns import Column
 from portal.works.fields.validation import Works

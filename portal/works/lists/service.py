@@ -12,9 +12,11 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.core.state_machine import move
 from portal.works import remarks
 from portal.works.dto import ListView, NumberedRow, RowsPage, SubmissionView, UploadView

@@ -10,7 +10,8 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, new_id
+from portal.core.actor import Act
+from portal.core.ids import new_id
 from portal.works import remarks
 from portal.works.models import StagedWork, Undo, Work, WorksList, WorkToMend
 

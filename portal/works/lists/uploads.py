@@ -19,11 +19,13 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, Stale
 from portal.core.gc_pause import no_search_for_cycles
 from portal.core.i18n.messages import from_json, say
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
 from portal.works.dto import Preview, UploadView
 from portal.works.fields.columns import TITLES, Column, ColumnMapping, plain
 from portal.works.fields.validation import Works

@@ -16,8 +16,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
 from portal import db
-from portal.core.actor import Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.normalization import Words, rank
+from portal.core.permissions import Permission
 from portal.works.fields.work import WorkRow
 from portal.works.models import Gram, Submission, SubmittedText, SubmittedWork, Work, WorksList
 from portal.works.repository import row_of

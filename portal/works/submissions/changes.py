@@ -13,9 +13,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.tasks import service as tasks
 from portal.tasks.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
 from portal.works.fields.columns import HEADINGS, Column

@@ -9,10 +9,11 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import POLICY, Act, Permission, require
+from portal.core.actor import Act, require
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
 from portal.core.i18n.messages import say
+from portal.core.permissions import POLICY, Permission
 from portal.core.state_machine import move
 from portal.members import service as members
 from portal.notifications import outbox

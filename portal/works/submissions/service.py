@@ -13,10 +13,12 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, Permission, new_id, require
+from portal.core.actor import Act, require
 from portal.core.errors import Invalid, NotFound, Problem, Stale
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.ids import new_id
 from portal.core.normalization import Words
+from portal.core.permissions import Permission
 from portal.core.state_machine import move
 from portal.jobs import queue
 from portal.works import remarks

@@ -8,8 +8,10 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission
-from portal.web.access import current_act, language, route
+from portal.core.actor import Act
+from portal.core.permissions import Permission
+from portal.web.access import route
+from portal.web.context import current_act, language
 from portal.works.submissions import changes
 from portal.works.views.base import bp, download, in_campaign, rendered, wait
 

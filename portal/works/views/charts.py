@@ -6,8 +6,8 @@ from flask_babel import gettext, ngettext
 
 from portal.lib.charts import bars
 from portal.lib.charts.shapes import Said
-from portal.web.access import language
 from portal.web.components.charts import Shown, drawings, table
+from portal.web.context import language
 from portal.works.fields.work import KIND_WORDS
 from portal.works.stats import WorksFigures
 

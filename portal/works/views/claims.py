@@ -10,11 +10,13 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Conflict, Invalid, NotFound, Problem, Refused
 from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.web.access import current_act, route
+from portal.web.access import route
+from portal.web.context import current_act
 from portal.web.responses import done
 from portal.works import service
 from portal.works.claim_rules import NOT_OURS, Own, State

@@ -11,10 +11,11 @@ from flask import request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import Sentence, say
-from portal.web.access import current_act, language, route
+from portal.core.permissions import Permission
+from portal.web.access import route
+from portal.web.context import current_act, language
 from portal.web.responses import done, done_for_now
 from portal.works import service, tasks
 from portal.works.fields.columns import HEADINGS, Column

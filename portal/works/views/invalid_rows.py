@@ -9,10 +9,11 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Permission
 from portal.core.errors import NotFound, Problem
 from portal.core.i18n.messages import say, say_n
-from portal.web.access import current_act, route
+from portal.core.permissions import Permission
+from portal.web.access import route
+from portal.web.context import current_act
 from portal.works import service
 from portal.works.fields import cell_parsers as rules
 from portal.works.fields.cell_parsers import Wrong

@@ -9,11 +9,14 @@ from wtforms.validators import InputRequired, Length, Optional
 from wtforms.widgets import HiddenInput
 
 from portal import db
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Invalid, Problem, Stale
 from portal.core.extras import READINGS
 from portal.core.i18n.messages import say_n
-from portal.web.access import Form, current_act, route
+from portal.core.permissions import Permission
+from portal.web.access import route
+from portal.web.context import current_act
+from portal.web.forms import Form
 from portal.web.responses import done_for_now
 from portal.works import service
 from portal.works.lists import missing_readings

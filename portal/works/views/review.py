@@ -9,13 +9,15 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Invalid, NotFound, Problem
 from portal.core.i18n.messages import say, say_n
+from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.web.access import current_act, route
+from portal.web.access import route
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Slice
+from portal.web.context import current_act
 from portal.web.responses import done
 from portal.works import filters, service
 from portal.works.forms import RemarkForm, ReturnForm

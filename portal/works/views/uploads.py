@@ -13,10 +13,13 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Permission
+from portal.core.actor import Act
 from portal.core.errors import Invalid, Problem
 from portal.core.i18n.messages import say, say_n
-from portal.web.access import current_act, language, name_sent, route
+from portal.core.permissions import Permission
+from portal.web.access import route
+from portal.web.context import current_act, language
+from portal.web.parameters import name_sent
 from portal.web.responses import done
 from portal.works import service, tasks
 from portal.works.dto import Preview

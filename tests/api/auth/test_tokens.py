@@ -11,18 +11,9 @@ from portal.api.auth import tokens
 from portal.api.auth.tokens import TokenNeeded
 from portal.api.rest.scopes import Scope
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import (
-    MEMBER_ROLES,
-    POLICY,
-    STAFF_ROLES,
-    Permission,
-    Proof,
-    Role,
-    about_of,
-    about_typed,
-    require,
-)
+from portal.core.actor import Proof, about_of, about_typed, require
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded
+from portal.core.permissions import MEMBER_ROLES, POLICY, STAFF_ROLES, Permission, Role
 from portal.identity.people import activity
 from portal.members import service as members
 from portal.privacy import erasure

@@ -20,8 +20,9 @@ from portal.api.models import WebhookAttempt
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
 from portal.audit import log
-from portal.core.actor import Act, Proof, Role, system_act
+from portal.core.actor import Act, Proof, system_act
 from portal.core.errors import Conflict, Forbidden, ProofNeeded
+from portal.core.permissions import Role
 from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from tests.api.scenario import now, running

@@ -7,14 +7,14 @@ import sys
 import tempfile
 from pathlib import Path
 
+from portal.models import load_models
 from tests.application.access import walk
 from tests.application.access.world import world
-from tests.conftest import import_models
 
 
 def main(write: bool) -> int:
     """Print the differing rows; the exit code is 1 where there are any, and they were not written."""
-    import_models()
+    load_models()
     with tempfile.TemporaryDirectory() as folder, world(Path(folder)) as made, walk.undone():
         walked = [walk.line(made, rule, method) for rule, method in walk.routes(made)]
     known = set(walk.TABLE.read_text("utf-8").splitlines()) if walk.TABLE.exists() else set()

@@ -13,7 +13,9 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from portal import db
-from portal.core.actor import Role, new_id, system_act
+from portal.core.actor import system_act
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.correspondence.escalation import mandates
 from portal.dashboard import member_merge
 from portal.drafting import service as drafting

@@ -14,8 +14,10 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.api.webhooks import service as webhooks
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Proof, Role, new_id, system_act
+from portal.core.actor import Act, Proof, system_act
 from portal.core.i18n.messages import say
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
 from portal.correspondence.service import Assessment, Attachment, Channel

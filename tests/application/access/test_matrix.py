@@ -14,7 +14,7 @@ import pytest
 import sqlalchemy as sa
 from werkzeug.test import TestResponse
 
-from portal.core.actor import OWN, POLICY, Permission, Role
+from portal.core.permissions import OWN, POLICY, Permission, Role
 from portal.db import Base
 from portal.web import responses
 from tests.application.access import walk

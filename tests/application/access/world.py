@@ -20,8 +20,9 @@ from flask.testing import FlaskClient
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
-from portal.core.actor import MEMBER_ROLES, STAFF_ROLES, Act, Role, system_act
+from portal.core.actor import Act, system_act
 from portal.core.encryption import box
+from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Role
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.clauses import library
 from portal.drafting.wizard import examples

@@ -3,7 +3,7 @@
 from portal import db
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from tests.api.scenario import token
 from tests.browser.scenes.director import Director, staff
 

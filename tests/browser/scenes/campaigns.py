@@ -4,7 +4,8 @@ import re
 from datetime import UTC, datetime
 
 from portal import db
-from portal.core.actor import Role, new_id
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs

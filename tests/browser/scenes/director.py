@@ -6,7 +6,8 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Page
 
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
+from portal.core.permissions import Role
 from tests.application import demo_after_issue
 from tests.browser.site import Site
 from tests.browser.walk import Known, Seen, Walker, walker

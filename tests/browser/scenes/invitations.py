@@ -7,7 +7,8 @@ import time
 from datetime import UTC, datetime
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.members.invitations.dto import message_key
 from portal.members.invitations.service import token_hash

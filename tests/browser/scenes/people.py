@@ -3,7 +3,8 @@
 from datetime import timedelta
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from tests.browser.scenes.director import Director, arrives, send, staff

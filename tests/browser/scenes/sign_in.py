@@ -6,7 +6,9 @@ from datetime import UTC, datetime, timedelta
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, Role, new_id, system_act
+from portal.core.actor import Act, system_act
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.identity import challenges
 from portal.identity import service as identity
 from portal.identity.models import OidcIdentity, Passkey

@@ -5,8 +5,10 @@ from dataclasses import replace
 from datetime import timedelta
 
 from portal import db
-from portal.core.actor import Act, Role, new_id
+from portal.core.actor import Act
 from portal.core.errors import NotFound
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import corrections as drafts
 from portal.identity import service as identity
 from portal.members import service as members

@@ -5,8 +5,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Role
 from portal.core.errors import Forbidden, Invalid, NotFound
+from portal.core.permissions import Role
 from portal.drafting.antitrust import holds
 from portal.drafting.antitrust.screening import Concern
 from portal.drafting.models import WordingHold

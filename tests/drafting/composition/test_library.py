@@ -8,8 +8,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import Role
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.permissions import Role
 from portal.drafting.composition import custom_clauses, library
 from portal.drafting.composition.brief import Tone
 from portal.drafting.composition.clauses import Clause, Purpose, State, usable

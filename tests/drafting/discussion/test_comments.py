@@ -6,8 +6,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Role, new_id
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import comments, policy

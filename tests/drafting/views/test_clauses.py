@@ -3,7 +3,7 @@
 import pytest
 from flask import Flask
 
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from portal.drafting.filters import beginning
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import seated, submit

@@ -9,7 +9,8 @@ import pytest
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments, proposals
 from portal.drafting.docx.staging import Waiting

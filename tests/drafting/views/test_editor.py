@@ -8,7 +8,8 @@ import pytest
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from tests.application.html_checks import ProofingClient, page, text_of

@@ -9,7 +9,8 @@ from flask.testing import FlaskClient
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Role
+from portal.core.actor import Act
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import read_toml
 from portal.drafting.wizard import service as wizard

@@ -9,8 +9,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Act, Factor, FactorKind, Role, system_act
+from portal.core.actor import Act, Factor, FactorKind, system_act
 from portal.core.errors import Conflict, NotFound
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.login import password_reset
 from portal.identity.models import Challenge, Person

@@ -10,8 +10,9 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import Act, Factor, FactorKind, Permission, Proof, about_of, system_act
+from portal.core.actor import Act, Factor, FactorKind, Proof, about_of, system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, TooMany
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.login import service as login
 from portal.identity.login import step_up

@@ -6,9 +6,10 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Forbidden, Invalid
 from portal.core.i18n.messages import say
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.notifications import delivery, mailer

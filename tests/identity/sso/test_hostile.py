@@ -594,7 +594,8 @@ def test_linking_ends_with_another_person_signed_in(world: World) -> None:
 def test_linking_needs_a_proof_of_just_this(world: World) -> None:
     from dataclasses import replace
 
-    from portal.core.actor import Permission, Proof, about_of
+    from portal.core.actor import Proof, about_of
+    from portal.core.permissions import Permission
 
     now = datetime.now(UTC)
     for proof in (

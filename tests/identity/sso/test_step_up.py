@@ -10,8 +10,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Factor, FactorKind, Role
+from portal.core.actor import Factor, FactorKind
 from portal.core.errors import NotFound
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.identity.sso.errors import NotBelieved

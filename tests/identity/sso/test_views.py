@@ -9,7 +9,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import config, db
-from portal.core.actor import Factor, FactorKind, Proof, Role, new_id, system_act
+from portal.core.actor import Factor, FactorKind, Proof, system_act
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.sso import discovery
 from tests.application.rows import insert
@@ -476,8 +478,9 @@ def test_the_secret_is_not_in_the_database(world) -> None:
 
 @pytest.mark.hostile("oidc")
 def test_a_proof_for_one_provider_is_none_for_another(world) -> None:
-    from portal.core.actor import Permission, about_of
+    from portal.core.actor import about_of
     from portal.core.errors import ProofNeeded
+    from portal.core.permissions import Permission
 
     now = datetime.now(UTC)
     admin = world.signed_in(world.aya, member=None)

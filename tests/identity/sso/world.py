@@ -8,7 +8,9 @@ from typing import Any
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Act, Proof, Role, new_id, system_act
+from portal.core.actor import Act, Proof, system_act
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.sso import discovery
 from portal.lib.http_client import Reach

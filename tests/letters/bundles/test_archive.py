@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal import app, db
-from portal.core.actor import Role
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, NotFound
+from portal.core.permissions import Role
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.bundles import archive as bundle_archive

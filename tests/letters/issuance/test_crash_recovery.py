@@ -16,7 +16,8 @@ import sqlalchemy as sa
 from portal import app, db
 from portal.audit import integrity, log
 from portal.audit.models import LogEntry
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
+from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition, Issue, IssueState

@@ -18,9 +18,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import new_id
 from portal.core.digest import digest_of
 from portal.core.errors import NotFound, Refused
+from portal.core.ids import new_id
 from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition, Issue, IssueState, LetterNumber

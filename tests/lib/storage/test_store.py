@@ -9,9 +9,10 @@ import pytest
 from flask import Flask
 from flask_babel import Babel
 
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound
+from portal.core.permissions import Role
 from portal.drafting.docx.staging import Waiting
 from portal.lib.storage.backend import Folder, OutOfReach
 from portal.lib.storage.store import ASIDE, SAFE, FileStore

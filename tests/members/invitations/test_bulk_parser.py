@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from portal.lib.spreadsheets.table import ReadError
 from portal.members.invitations.bulk_parser import MAX_LINES, read_invitation_lines, read_roles, text_of_file
 from tests.works.workbooks import workbook

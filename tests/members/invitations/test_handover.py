@@ -5,8 +5,9 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from tests.conftest import make_act

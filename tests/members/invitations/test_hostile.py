@@ -10,8 +10,9 @@ import pytest
 from sqlalchemy import select, update
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Invalid, NotFound, Refused
+from portal.core.permissions import Role
 from portal.identity.rate_limits import LIMITS
 from portal.members import service as members
 from portal.members.models import Invitation, Member

@@ -8,8 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, NotFound
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.members.invitations.schedule import LAST_DAY, next_reminder, read_days, schedule
 from portal.notifications.delivery import deliver_due

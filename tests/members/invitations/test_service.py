@@ -8,8 +8,9 @@ import pytest
 from sqlalchemy import select
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Refused
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState

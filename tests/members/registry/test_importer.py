@@ -3,8 +3,8 @@
 import pytest
 
 from portal import db
-from portal.core.actor import Role
 from portal.core.errors import Invalid, Stale
+from portal.core.permissions import Role
 from portal.members import service as members
 from tests.conftest import make_act
 

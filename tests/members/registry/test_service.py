@@ -4,8 +4,9 @@ import pytest
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.members.dto import original_language
 from tests.conftest import make_act

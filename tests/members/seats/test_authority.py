@@ -3,8 +3,9 @@
 import pytest
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Forbidden, Invalid
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from tests.conftest import make_act

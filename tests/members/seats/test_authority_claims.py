@@ -8,8 +8,10 @@ import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
 from portal import db
-from portal.core.actor import Permission, Proof, Role, about_of, new_id, system_act
+from portal.core.actor import Proof, about_of, system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Stale
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.authority_rules import MAX_FILES

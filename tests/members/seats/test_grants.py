@@ -9,8 +9,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import FRESH, Permission, Proof, Role, about_of, about_typed, system_act
+from portal.core.actor import Proof, about_of, about_typed, system_act
 from portal.core.errors import ProofNeeded
+from portal.core.permissions import FRESH, Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.invitations.service import about_invited

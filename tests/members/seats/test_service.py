@@ -8,8 +8,10 @@ from sqlalchemy import insert
 from sqlalchemy.exc import IntegrityError
 
 from portal import db
-from portal.core.actor import Proof, Role, new_id, system_act
+from portal.core.actor import Proof, system_act
 from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.models import Seat

@@ -6,7 +6,8 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
+from portal.core.permissions import Role
 from portal.members import service as members
 from tests.identity.pages import Browser, Page
 from tests.members.conftest import PASSWORD, PDF, make_member, tokens

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from portal import app, db
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from portal.evidence import service as evidence
 from portal.letters.installation import House, open_house
 from portal.letters.issuance import service as issuance

@@ -12,8 +12,9 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit import integrity, log
 from portal.audit.signed_note import open_checkpoint
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
 from portal.core.digest import digest_bytes
+from portal.core.ids import new_id
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.installation import open_house

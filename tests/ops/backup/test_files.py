@@ -7,11 +7,11 @@ import pytest
 from PIL import Image
 
 from portal import db
-from portal.app import make_worker
 from portal.core.actor import system_act
 from portal.evidence import service as evidence
 from portal.lib.storage.store import OWNER
 from portal.ops.backup import create, ownership, restore
+from portal.worker import make_worker
 from tests.ops.backup.conftest import stamp
 
 PASSPHRASE = "three words and some more"

@@ -10,7 +10,7 @@ import pytest
 
 from portal import db
 from portal.config import BadSetting, from_environment
-from portal.core.actor import new_id
+from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.notifications.models import Message
 from portal.ops.monitoring import log_format

@@ -8,8 +8,9 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Stale
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.evidence import service as evidence
 from portal.letters.issuance import snapshot

@@ -5,8 +5,10 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import Role, new_id, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from tests.conftest import make_act

@@ -6,8 +6,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import new_id
 from portal.core.errors import Conflict, Invalid, Stale
+from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.signoffs.stage import DEADLINE

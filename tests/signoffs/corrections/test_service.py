@@ -7,8 +7,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Role
 from portal.core.errors import Conflict, Forbidden, Invalid, ProofNeeded, Stale
+from portal.core.permissions import Role
 from portal.dashboard import progress
 from portal.dashboard.progress import Progress
 from portal.drafting import corrections as drafts

@@ -20,7 +20,9 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Role, new_id
+from portal.core.actor import Act
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import from_json
 from portal.drafting.wizard import examples

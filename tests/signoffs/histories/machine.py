@@ -11,8 +11,9 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from portal import db
-from portal.core.actor import new_id, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Refused, Stale
+from portal.core.ids import new_id
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs

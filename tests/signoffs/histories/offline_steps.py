@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from portal import db
-from portal.core.actor import new_id
 from portal.core.digest import digest_bytes
+from portal.core.ids import new_id
 from portal.members import service as members
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, Heard

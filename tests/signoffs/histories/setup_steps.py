@@ -17,8 +17,9 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, new_id, system_act
+from portal.core.actor import Act, system_act
 from portal.core.errors import Refused
+from portal.core.ids import new_id
 from portal.drafting import service as drafting
 from portal.members import service as members
 from portal.signoffs import service as signoffs

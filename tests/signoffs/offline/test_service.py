@@ -7,9 +7,11 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Proof, Role, new_id, system_act
+from portal.core.actor import Proof, system_act
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Stale
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import HeardAnswer, Signoff

@@ -9,8 +9,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, Refused, Stale
+from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import DeadlineChange
 from portal.signoffs.rounds import closing, extension

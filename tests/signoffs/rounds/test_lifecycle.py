@@ -7,8 +7,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Permission, Proof, Role
+from portal.core.actor import Proof
 from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Stale
+from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Countersigning, RoundState
@@ -572,7 +573,7 @@ def test_everybody_who_should_know_is_written_to(lite):
 
 
 def test_policy_asks_fresh_proof_of_every_binding_act():
-    from portal.core.actor import POLICY
+    from portal.core.permissions import POLICY
 
     for permission in (
         Permission.signoff_place, Permission.signoff_withdraw, Permission.reservation_lift,

@@ -8,8 +8,9 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, Invalid, Stale
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs

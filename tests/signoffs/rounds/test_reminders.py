@@ -10,8 +10,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import Role, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Conflict, Forbidden, NotFound
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members

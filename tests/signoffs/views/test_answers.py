@@ -6,8 +6,10 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import Role, new_id, system_act
+from portal.core.actor import system_act
 from portal.core.errors import Unreachable
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import names

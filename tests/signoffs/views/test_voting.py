@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import Role
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.works import service as works

@@ -12,8 +12,10 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Role, new_id, system_act
+from portal.core.actor import system_act
 from portal.core.i18n.messages import LANGUAGES
+from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.members import service as members
 from portal.web.components import tables
 from portal.web.components.tables import Choice, Column, Spec, arranged, cut, parameters, sorted_by, wanted

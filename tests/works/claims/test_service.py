@@ -525,7 +525,8 @@ def test_many_are_answered_at_once(app):
 
 @pytest.mark.shared
 def test_the_real_lists_give_forty_claims_and_a_schedule_of_2030_works(lite, shared_data):
-    from portal.core.actor import new_id, system_act
+    from portal.core.actor import system_act
+    from portal.core.ids import new_id
 
     system = system_act(AT)
     files = sorted((shared_data / "catalogue/works").glob("*.csv"))

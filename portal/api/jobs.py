@@ -1,0 +1,54 @@
+"""Background jobs and user tasks of the API: webhooks, token revocation, clean-up and exports."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from functools import partial
+
+from portal import db
+from portal.api import exports
+from portal.api.auth import tokens
+from portal.api.rest import idempotency
+from portal.api.webhooks import delivery
+from portal.core.actor import Act
+from portal.jobs.registry import JobRegistry, Lane
+from portal.letters.installation import House
+from portal.tasks.runner import Work
+
+
+def register_jobs(jobs: JobRegistry, installation: House) -> None:
+    hour = timedelta(hours=1)
+    jobs.add_handler(Lane.webhooks, delivery.JOB, delivery.deliverer(installation.settings.secrets))
+    jobs.add_periodic(
+        Lane.fast,
+        "api.webhooks",
+        every=timedelta(seconds=2),
+        run=_queue_webhooks,
+        due=partial(db.read, delivery.is_behind),
+    )
+    jobs.add_periodic(
+        Lane.slow, "api.revoke", every=hour, run=_revoke_tokens, due=partial(db.read, tokens.has_forfeited)
+    )
+    jobs.add_periodic(
+        Lane.slow,
+        "api.sweep",
+        every=hour,
+        run=_delete_saved_responses,
+        due=partial(db.read, idempotency.is_past),
+    )
+
+
+def get_task_handlers(installation: House) -> dict[str, Work]:
+    return {exports.EXPORT: exports.exporter(installation)}
+
+
+def _queue_webhooks(act: Act) -> None:
+    db.run(delivery.queue_calls, act)
+
+
+def _revoke_tokens(act: Act) -> None:
+    db.run(tokens.revoke_forfeited, act)
+
+
+def _delete_saved_responses(act: Act) -> None:
+    db.run(idempotency.sweep, act)

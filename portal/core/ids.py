@@ -1,0 +1,19 @@
+"""Generate identifiers."""
+
+from __future__ import annotations
+
+import os
+import time
+
+
+def new_id() -> str:
+    """A new identifier: a UUIDv7 (RFC 9562 §5.7) as 32 hexadecimal digits; later ones sort later.
+
+    Within a millisecond too: twelve bits hold its fraction (§6.2, method 3). It is no secret.
+    """
+    milliseconds, rest = divmod(time.time_ns(), 1_000_000)
+    random = int.from_bytes(os.urandom(8), "big")
+    value = (milliseconds & (1 << 48) - 1) << 80
+    value |= 0x7 << 76 | (rest * 4096 // 1_000_000) << 64
+    value |= 0b10 << 62 | random & (1 << 62) - 1
+    return f"{value:032x}"

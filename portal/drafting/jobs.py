@@ -1,0 +1,25 @@
+"""The background job that deletes Word uploads that were never confirmed."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from portal.core.actor import Act
+from portal.drafting.docx.staging import Waiting
+from portal.jobs.registry import JobRegistry, Lane, throttle_check
+from portal.lib.storage.store import FileStore
+
+
+def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
+    uploads, hour = Waiting(temp_files), timedelta(hours=1)
+
+    def delete_expired(act: Act) -> None:
+        uploads.sweep(act)
+
+    jobs.add_periodic(
+        Lane.slow,
+        "drafting.sweep",
+        every=hour,
+        run=delete_expired,
+        due=throttle_check(hour, uploads.is_past),
+    )

@@ -1,0 +1,10 @@
+"""The background job that mails password reset links."""
+
+from __future__ import annotations
+
+from portal.identity import service as identity
+from portal.jobs.registry import JobRegistry, Lane
+
+
+def register_jobs(jobs: JobRegistry) -> None:
+    jobs.add_handler(Lane.fast, identity.RESET_JOB, identity.mail_link)

@@ -1,0 +1,63 @@
+"""The registry in which each feature's ``jobs.py`` declares its job handlers and schedules."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from datetime import datetime, timedelta
+from enum import Enum, auto
+
+from portal.core.actor import Act
+from portal.jobs.worker import Due, Handler, Periodic, Worker
+
+
+class Lane(Enum):
+    """A group of jobs with a worker thread of its own, so that one group cannot hold up another."""
+
+    fast = auto()
+    """Short jobs that someone is waiting for, such as sealing a letter."""
+    slow = auto()
+    """Large files and housekeeping."""
+    webhooks = auto()
+    mail = auto()
+
+
+class JobRegistry:
+    """Job handlers and periodic jobs. Job kinds are stored in the database: never rename one."""
+
+    def __init__(self) -> None:
+        self._handlers: dict[Lane, dict[str, Handler]] = defaultdict(dict)
+        self._schedule: dict[Lane, list[Periodic]] = defaultdict(list)
+        self._retry_forever: set[str] = set()
+
+    def add_handler(self, lane: Lane, kind: str, handler: Handler, *, retry_forever: bool = False) -> None:
+        """Register the handler of queued jobs of this *kind*."""
+        self._handlers[lane][kind] = handler
+        if retry_forever:
+            self._retry_forever.add(kind)
+
+    def add_periodic(
+        self, lane: Lane, kind: str, *, every: timedelta, run: Callable[[Act], bool | None], due: Due
+    ) -> None:
+        """Call *run* once per period if *due* finds work. *run* returns True if more work may be left."""
+        self._schedule[lane].append(Periodic(kind, every, lambda act, _payload: run(act), due))
+
+    def create_worker(self, *lanes: Lane) -> Worker:
+        """Return a worker for *lanes*. Periodic jobs run in the order of their lanes, then of registration."""
+        handlers = {kind: handler for lane in lanes for kind, handler in self._handlers[lane].items()}
+        schedule = [periodic for lane in lanes for periodic in self._schedule[lane]]
+        return Worker(handlers, schedule, endless=self._retry_forever)
+
+
+def throttle_check(interval: timedelta, due: Due) -> Due:
+    """Call *due* at most once per *interval*. For checks that list files, which may be in remote storage."""
+    last_checked: datetime | None = None
+
+    def check(act: Act) -> bool:
+        nonlocal last_checked
+        if last_checked is not None and abs(act.at - last_checked) < interval:
+            return False
+        last_checked = act.at
+        return due(act)
+
+    return check

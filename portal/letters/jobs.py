@@ -1,0 +1,32 @@
+"""Background jobs and user tasks for letters: seal, archive, publish, bundle and preview."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from portal.core.actor import Act
+from portal.jobs.registry import JobRegistry, Lane
+from portal.letters import embargo
+from portal.letters.bundles import tasks as bundles
+from portal.letters.installation import House
+from portal.letters.issuance import archive, preview
+from portal.letters.issuance import service as issuance
+from portal.tasks.runner import Work
+
+
+def register_jobs(jobs: JobRegistry, installation: House) -> None:
+    def seal(act: Act, payload: Mapping[str, Any]) -> None:
+        issuance.seal(act, issue_id=payload["issue_id"], house=installation)
+
+    def add_archival_copy(act: Act, payload: Mapping[str, Any]) -> None:
+        archive.archive(act, issue_id=payload["issue_id"], number=payload["number"], house=installation)
+
+    # A letter that has its reference number must be completed, however many attempts that takes.
+    jobs.add_handler(Lane.fast, "letters.seal", seal, retry_forever=True)
+    jobs.add_handler(Lane.slow, archive.ARCHIVE, add_archival_copy, retry_forever=True)
+    jobs.add_handler(Lane.slow, embargo.PUBLISH, embargo.publisher)
+
+
+def get_task_handlers(installation: House) -> dict[str, Work]:
+    return {bundles.BUNDLE: bundles.bundler(installation), preview.DRAFT: preview.drafter(installation)}

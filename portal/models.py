@@ -1,0 +1,27 @@
+"""Load every feature's tables."""
+
+import importlib
+from typing import Final
+
+_PACKAGES: Final = (
+    "api",
+    "audit",
+    "campaigns",
+    "correspondence",
+    "drafting",
+    "evidence",
+    "identity",
+    "jobs",
+    "letters",
+    "members",
+    "notifications",
+    "signoffs",
+    "tasks",
+    "works",
+)
+
+
+def load_models() -> None:
+    """Import each ``models.py``, so that ``Base.metadata`` is complete."""
+    for package in _PACKAGES:
+        importlib.import_module(f"portal.{package}.models")

@@ -1,0 +1,29 @@
+"""The background job that deletes stored files that no row refers to."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from functools import partial
+
+from portal import db
+from portal.core.actor import Act
+from portal.jobs.registry import JobRegistry, Lane, throttle_check
+from portal.letters.installation import House
+from portal.ops.backup.file_refs import named
+from portal.ops.backup.ownership import may_sweep
+
+
+def register_jobs(jobs: JobRegistry, installation: House) -> None:
+    jobs.add_periodic(
+        Lane.slow,
+        "files.sweep",
+        every=timedelta(days=1),
+        run=partial(_delete_orphans, installation),
+        due=throttle_check(timedelta(hours=1), installation.files.may_have_orphans),
+    )
+
+
+def _delete_orphans(installation: House, act: Act) -> None:
+    if may_sweep(act, house=installation):
+        installation.files.sweep(partial(db.read, named, act, where=db.KEPT), act.at)
+        installation.passing.sweep(partial(db.read, named, act, where=db.PASSING), act.at)

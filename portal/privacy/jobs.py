@@ -1,0 +1,40 @@
+"""Background jobs that delete data at the end of its retention period."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from functools import partial
+
+from portal import db
+from portal.core.actor import Act
+from portal.jobs.registry import JobRegistry, Lane
+from portal.lib.storage.store import FileStore
+from portal.privacy import purge
+from portal.tasks import service as tasks
+from portal.works import service as works
+
+
+def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
+    jobs.add_periodic(
+        Lane.slow,
+        "errands.sweep",
+        every=timedelta(hours=1),
+        run=partial(_delete_temporary_data, temp_files),
+        due=lambda act: db.read(tasks.is_past, act, kept=purge.read_retention_period("files")),
+    )
+    jobs.add_periodic(
+        Lane.slow,
+        "desk.forget",
+        every=timedelta(hours=1),
+        run=_purge_personal_data,
+        due=partial(db.read, purge.is_due),
+    )
+
+
+def _delete_temporary_data(temp_files: FileStore, act: Act) -> None:
+    tasks.sweep(act, temp_files, kept=purge.read_retention_period("files"))
+    db.run(works.sweep, act)
+
+
+def _purge_personal_data(act: Act) -> None:
+    db.run(purge.forget, act)

@@ -1,0 +1,31 @@
+"""Background jobs for votes: close them at their deadline and send reminders."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from portal import db
+from portal.core.actor import Act
+from portal.jobs.registry import JobRegistry, Lane
+from portal.signoffs.rounds import closing, reminders
+
+
+def register_jobs(jobs: JobRegistry) -> None:
+    jobs.add_periodic(
+        Lane.fast,
+        "signoffs.close",
+        every=timedelta(seconds=30),
+        run=_close_rounds,
+        due=lambda act: bool(db.read(closing.due_rounds, act)),
+    )
+    jobs.add_periodic(
+        Lane.slow,
+        "signoffs.remind",
+        every=timedelta(minutes=10),
+        run=lambda act: reminders.remind_due(act) > 0,
+        due=lambda act: bool(db.read(reminders.due_reminders, act)),
+    )
+
+
+def _close_rounds(act: Act) -> None:
+    closing.close_due_rounds(act)

@@ -1,0 +1,57 @@
+"""Callbacks through which lower layers use features that they may not import.
+
+`portal.hooks` implements them, and the application factory installs them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any, Final
+
+from flask import current_app
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Act, FactorKind, Proof
+from portal.core.permissions import Permission
+
+if TYPE_CHECKING:
+    from portal.evidence.service import Described
+    from portal.identity.service import Registry
+    from portal.signoffs.rounds.readiness import SealFacts
+
+EXTENSION_KEY: Final = "rensho-hooks"
+
+
+@dataclass(frozen=True)
+class Hooks:
+    """Each callback is documented on the function of the same name in `portal.hooks`."""
+
+    # Sessions and step-up authentication
+    get_token_state: Callable[[str], str]
+    verify_step_up: Callable[[str, Permission, str, Mapping[str, str], Act], tuple[Proof, str]]
+    find_recent_step_up: Callable[[str, Permission, str, Act], Proof | None]
+    list_step_up_factors: Callable[[str, Permission, Act], frozenset[FactorKind]]
+    needs_second_factor: Callable[[str], bool]
+    sso_registry: Registry
+
+    # Seats and visibility
+    find_seat_names: Callable[[str, str], tuple[bool, Mapping[str, str] | None]]
+    resume_seat: Callable[[Act, str, str], str | None]
+    can_see: Callable[[Act, Mapping[str, Any]], bool]
+
+    # Settings
+    save_language: Callable[[Act, str], None]
+    get_default_calendar: Callable[[], str]
+    read_retention_period: Callable[[str], timedelta]
+
+    # Campaign data owned by a higher layer
+    list_missing_exhibits: Callable[[Session, Act, str], Sequence[Described]]
+    describe_seal: Callable[[datetime], SealFacts]
+
+
+def get_hooks() -> Hooks:
+    """Return the current application's hooks."""
+    hooks: Hooks = current_app.extensions[EXTENSION_KEY]
+    return hooks
