@@ -215,18 +215,26 @@ class Topology:
         before = self.within(name)
         with (self.folder / f"{name}.log").open("ab") as log:
             self.processes[name] = subprocess.Popen(  # noqa: S603 - our own command
-                [*before, *command], env=env, cwd=cwd, stdout=log, stderr=log, user=None if before else user,
+                [*before, *command],
+                env=env,
+                cwd=cwd,
+                stdout=log,
+                stderr=log,
+                user=None if before else user,
                 start_new_session=True,
-            )  # fmt: skip
+            )
 
     def _start_bucket(self) -> None:
         port = self.ports["bucket"]
         (self.folder / "bucket" / "rensho").mkdir(parents=True)
         env = {
-            **os.environ, "HOME": str(self.folder),
-            "MINIO_ROOT_USER": BUCKET_KEY, "MINIO_ROOT_PASSWORD": BUCKET_SECRET,
-            "MINIO_BROWSER": "off", "MINIO_UPDATE": "off",
-        }  # fmt: skip
+            **os.environ,
+            "HOME": str(self.folder),
+            "MINIO_ROOT_USER": BUCKET_KEY,
+            "MINIO_ROOT_PASSWORD": BUCKET_SECRET,
+            "MINIO_BROWSER": "off",
+            "MINIO_UPDATE": "off",
+        }
         address = f"{self.at('bucket')}:{port}"
         command = [program("minio"), "server", "--address", address, str(self.folder / "bucket")]
         self._run("bucket", command, env=env, cwd=self.folder)
@@ -240,16 +248,23 @@ class Topology:
     def _database_environment(self) -> dict[str, str]:
         """What PostgreSQL's image gives to our scripts."""
         return {
-            "PATH": f"{Path(program('postgres')).parent}:{os.environ['PATH']}", "LC_ALL": "C.UTF-8",
+            "PATH": f"{Path(program('postgres')).parent}:{os.environ['PATH']}",
+            "LC_ALL": "C.UTF-8",
             "PGPASSWORD": DATABASE_PASSWORD,
-            "PGHOST": self.at("primary"), "PGPORT": str(self.ports["primary"]),
-        }  # fmt: skip
+            "PGHOST": self.at("primary"),
+            "PGPORT": str(self.ports["primary"]),
+        }
 
     def _postgres(self, name: str, *words: str, given: str | None = None, **more: str) -> None:
         subprocess.run(  # noqa: S603 - our own command
-            [program(name), *words], check=True, user=self.owner, cwd=self.folder, stdout=subprocess.DEVNULL,
-            env=self._database_environment | more, input=given and given.encode(),
-        )  # fmt: skip
+            [program(name), *words],
+            check=True,
+            user=self.owner,
+            cwd=self.folder,
+            stdout=subprocess.DEVNULL,
+            env=self._database_environment | more,
+            input=given and given.encode(),
+        )
 
     def _sql(self, statement: str) -> str:
         command = [program("psql"), "-U", "postgres", "-AtXc", statement, "postgres"]
@@ -303,13 +318,28 @@ class Topology:
         certificate, key = self.folder / "tls.pem", self.folder / "tls.key"
         subprocess.run(  # noqa: S603 - our own command
             [
-                program("openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                program("openssl"),
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
                 "-nodes",
-                "-days", "2", "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost",
-                "-keyout", str(key), "-out", str(certificate),
+                "-days",
+                "2",
+                "-subj",
+                "/CN=localhost",
+                "-addext",
+                "subjectAltName=DNS:localhost",
+                "-keyout",
+                str(key),
+                "-out",
+                str(certificate),
             ],
-            check=True, stderr=subprocess.DEVNULL,
-        )  # fmt: skip
+            check=True,
+            stderr=subprocess.DEVNULL,
+        )
         if self.proxy == "caddy":
             self._start_caddy(certificate, key)
             return
@@ -317,10 +347,12 @@ class Topology:
         for old, new in {
             "127.0.0.1:8001": f"{self.at('web1')}:{self.ports['web1']}",
             "127.0.0.1:8002": f"{self.at('web2')}:{self.ports['web2']}",
-            "listen 443": f"listen 127.0.0.1:{port}", "listen [::]:443": f"listen [::1]:{port}",
+            "listen 443": f"listen 127.0.0.1:{port}",
+            "listen [::]:443": f"listen [::1]:{port}",
             "letters.association.example": "localhost",
-            "/etc/rensho/tls.pem": str(certificate), "/etc/rensho/tls.key": str(key),
-        }.items():  # fmt: skip
+            "/etc/rensho/tls.pem": str(certificate),
+            "/etc/rensho/tls.key": str(key),
+        }.items():
             assert old in text, old
             text = text.replace(old, new)
         settings = self.folder / "nginx.conf"
@@ -351,9 +383,11 @@ class Topology:
         settings = self.folder / "Caddyfile"
         settings.write_text(text, "utf-8")
         env = {
-            **os.environ, "HOME": str(self.folder), "RENSHO_HOST": self.url,
+            **os.environ,
+            "HOME": str(self.folder),
+            "RENSHO_HOST": self.url,
             "RENSHO_NODES": " ".join(f"127.0.0.1:{self.ports[name]}" for name in ("web1", "web2")),
-        }  # fmt: skip
+        }
         command = [program("caddy"), "run", "--config", str(settings), "--adapter", "caddyfile"]
         self._run("proxy", command, env=env, cwd=self.folder)
 

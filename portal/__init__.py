@@ -1,3 +1,7 @@
 """Rensho: one letter, written, approved and sent under the names of all who agreed."""
 
+from portal import _compat
+
 __version__ = "0.2.0"
+
+_compat.install()

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from flask import Flask
@@ -28,9 +28,9 @@ from portal.audit.signed_note import NoteError
 from portal.campaigns import views as campaigns
 from portal.cli.base import refuse_to_start
 from portal.config import Settings
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.extras import MissingExtraError
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
 from portal.core.permissions import Permission
 from portal.correspondence import views as correspondence
@@ -40,13 +40,12 @@ from portal.evidence import views as evidence
 from portal.help import views as help_pages
 from portal.identity import views as identity
 from portal.letters import views as letters
-from portal.letters.installation import House, open_house
+from portal.letters.installation import Installation, open_house
 from portal.letters.seal.signer import BadSealKey
 from portal.members import views as members
 from portal.notifications import mailer
 from portal.notifications import views as notifications
 from portal.ops.monitoring import views as monitoring
-from portal.ops.monitoring.metrics import Measures
 from portal.ops.monitoring.middleware import Watched, note_route
 from portal.rehearsal import views as rehearsal
 from portal.signoffs import views as signoffs
@@ -59,6 +58,9 @@ from portal.web.jinja.environment import Templates
 from portal.web.layout import Item
 from portal.worker import make_worker, make_workers
 from portal.works import views as works
+
+if TYPE_CHECKING:  # prometheus_client must not be imported before its multiprocess folder is set.
+    from portal.ops.monitoring.metrics import Measures
 
 FEATURES = (
     identity,
@@ -130,7 +132,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     return app
 
 
-def _open_installation(settings: Settings) -> House:
+def _open_installation(settings: Settings) -> Installation:
     """Connect to the database and load the keys. Refuse a database that is behind the last signed checkpoint."""
     limits = db.Limits(settings.statement_seconds, settings.lock_seconds, settings.idle_seconds)
     try:
@@ -139,7 +141,7 @@ def _open_installation(settings: Settings) -> House:
         if db.is_at_head(db.current()):
             db.read(
                 lambda session, _act: log.require_consistent(session, installation.log_key),
-                system_act(datetime.now(UTC)),
+                system_actor(datetime.now(UTC)),
             )
     except (NoteError, BadSealKey, MissingExtraError, Inconsistent) as error:
         refuse_to_start(error.sentence)
@@ -147,7 +149,7 @@ def _open_installation(settings: Settings) -> House:
         # Give only the error's type: its text may contain the database URL with the password.
         reason = type(error.orig).__name__
         refuse_to_start(
-            say(
+            msg(
                 "The database cannot be reached (%(reason)s). See whether it runs, and DATABASE_URL.",
                 reason=reason,
             )

@@ -11,7 +11,7 @@ from portal.identity import jobs as identity
 from portal.jobs.registry import JobRegistry, Lane
 from portal.jobs.worker import Worker
 from portal.letters import jobs as letters
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.members import jobs as members
 from portal.notifications import jobs as notifications
 from portal.ops import jobs as ops
@@ -21,18 +21,18 @@ from portal.tasks import jobs as tasks
 from portal.works import jobs as works
 
 
-def make_worker(house: House) -> Worker:
+def make_worker(house: Installation) -> Worker:
     """Return one worker that runs every job in turn."""
     return _collect_jobs(house).create_worker(Lane.mail, Lane.fast, Lane.slow, Lane.webhooks)
 
 
-def make_workers(house: House) -> tuple[Worker, ...]:
+def make_workers(house: Installation) -> tuple[Worker, ...]:
     """Return one worker per `Lane`, each to be run in its own thread."""
     jobs = _collect_jobs(house)
     return tuple(jobs.create_worker(lane) for lane in Lane)
 
 
-def _collect_jobs(installation: House) -> JobRegistry:
+def _collect_jobs(installation: Installation) -> JobRegistry:
     jobs, temp_files = JobRegistry(), installation.passing
     audit.register_jobs(jobs, installation.log_key, installation.attesters)
     # Before privacy: token revocation reads account events, which the purge deletes.

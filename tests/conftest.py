@@ -18,7 +18,7 @@ from xdist.scheduler import LoadFileScheduling
 
 from portal import db
 from portal.config import ROOT
-from portal.core.actor import Act, Proof
+from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.models import load_models
@@ -270,17 +270,17 @@ def forgetful(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def make_act(
     *roles: Role, member_id: str | None = None, person_id: str | None = None, at: datetime | None = None, **kw
-) -> Act:
+) -> Actor:
     """An act of a freshly proven person with these roles."""
     at = at or datetime.now(UTC)
-    act = Act(
+    act = Actor(
         at=at, person_id=person_id or new_id(), person_name="試験 花子", member_id=member_id, roles=frozenset(roles),
-        proof=Proof(None, "", at), language="en", address="192.0.2.7", user_agent="test", request_id=new_id(), authority="Head of Legal",
+        proof=StepUpProof(None, "", at), language="en", address="192.0.2.7", user_agent="test", request_id=new_id(), authority="Head of Legal",
     )  # fmt: skip
     return replace(act, **kw)
 
 
 @pytest.fixture
-def staff() -> Act:
+def staff() -> Actor:
     """An act of somebody with every role of the association."""
     return make_act(Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)

@@ -12,7 +12,7 @@ from alembic import op
 
 from portal.db import Json
 from portal.db.triggers import append_only_sql
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.matching.keys import packed_keys, unpacked_keys
 from portal.works.fields.work import Kind, WorkRow, details_of, identifiers_of
 
@@ -131,7 +131,7 @@ def _pack() -> None:
     packed = _table("works_submitted_keys", "submission_id", "keys", "numbers")
     campaigns = defaultdict(list)
     for one in _submissions():
-        keys, numbers = packed_keys(Works.of(_rows(one.id)))
+        keys, numbers = packed_keys(WorkColumns.of(_rows(one.id)))
         op.get_bind().execute(packed.insert(), {"submission_id": one.id, "keys": keys, "numbers": numbers})
         campaigns[one.campaign_id].append((one.id, one.member_id, keys, numbers))
     for of_campaign in campaigns.values():

@@ -13,8 +13,8 @@ from urllib.parse import urlencode
 
 from portal.api.rest.operations import PREFIX, TOKEN_PATH
 from portal.api.rest.schemas import MOST
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 from portal.lib.http_client import checked_url
 
 SECONDS: Final = 120
@@ -37,14 +37,14 @@ class Answer:
         try:
             return json.loads(self.body)
         except ValueError:
-            raise Refused(say("What answers at this address is not the portal.")) from None
+            raise PortalError(msg("What answers at this address is not the portal.")) from None
 
 
 class Client:
     """Asks the portal at *url*: https, or http on this machine. No redirect takes the token elsewhere.
 
     With *client_id*, *secret* is an OAuth client's and gets an access token first. Everything raises
-    `Declined`, or `Refused` where there is no answer.
+    `Declined`, or `PortalError` where there is no answer.
     """
 
     def __init__(self, url: str, secret: str, client_id: str, language: str) -> None:
@@ -82,12 +82,12 @@ class Client:
             return self._once(method, path, body, headers)
         except (OSError, HTTPException, ValueError) as error:
             # Its kind only: the text of a header that cannot be sent would show the token.
-            said = say(
+            said = msg(
                 "%(address)s could not be asked (%(reason)s).",
                 address=self._url.netloc,
                 reason=type(error).__name__,
             )
-            raise Refused(said) from error
+            raise PortalError(said) from error
 
     def _once(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> Answer:
         connect = HTTPSConnection if self._url.scheme == "https" else HTTPConnection

@@ -17,12 +17,12 @@ from portal.api.rest import tabular
 from portal.api.rest.operations import Operation
 from portal.api.rest.schemas import MOST
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import Act, require
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.actor import Actor, require_permission
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Onward, Progress, Step, Work
+from portal.tasks.service import File, NextLink, Progress, Step, TaskResult, Work
 
 EXPORT: Final = "api.export"
 
@@ -31,66 +31,66 @@ EXPORT: Final = "api.export"
 class Table:
     """The list ``list_<its name>``; asked for each row of the table ``within``, if it is part of one."""
 
-    title: Sentence
+    title: LazyMessage
     within: str | None = None
 
 
 TABLES: Final = {
-    "members": Table(say("Members")),
-    "seats": Table(say("People of the members"), "members"),
-    "staff": Table(say("People of the association")),
-    "authorities": Table(say("Claims of authority")),
-    "invitations": Table(say("Invitations"), "members"),
-    "campaigns": Table(say("Campaigns")),
-    "participants": Table(say("Who takes part"), "campaigns"),
-    "exhibits": Table(say("Exhibits"), "campaigns"),
-    "submissions": Table(say("Submitted works lists"), "campaigns"),
-    "claims": Table(say("Works that several members list"), "campaigns"),
-    "drafts": Table(say("Drafts"), "campaigns"),
-    "revisions": Table(say("Revisions"), "drafts"),
-    "comments": Table(say("Comments"), "drafts"),
-    "proposals": Table(say("Proposals"), "drafts"),
-    "clauses": Table(say("Clauses")),
-    "rounds": Table(say("Votes"), "campaigns"),
-    "signoffs": Table(say("Answers in votes"), "rounds"),
-    "issues": Table(say("Issued letters"), "campaigns"),
-    "letters": Table(say("Published letters")),
-    "deliveries": Table(say("Deliveries"), "campaigns"),
-    "responses": Table(say("Responses"), "campaigns"),
-    "demands": Table(say("Demands"), "campaigns"),
-    "inquiries": Table(say("Inquiries"), "campaigns"),
-    "messages": Table(say("Messages")),
-    "log": Table(say("Log")),
+    "members": Table(msg("Members")),
+    "seats": Table(msg("People of the members"), "members"),
+    "staff": Table(msg("People of the association")),
+    "authorities": Table(msg("Claims of authority")),
+    "invitations": Table(msg("Invitations"), "members"),
+    "campaigns": Table(msg("Campaigns")),
+    "participants": Table(msg("Who takes part"), "campaigns"),
+    "exhibits": Table(msg("Exhibits"), "campaigns"),
+    "submissions": Table(msg("Submitted works lists"), "campaigns"),
+    "claims": Table(msg("Works that several members list"), "campaigns"),
+    "drafts": Table(msg("Drafts"), "campaigns"),
+    "revisions": Table(msg("Revisions"), "drafts"),
+    "comments": Table(msg("Comments"), "drafts"),
+    "proposals": Table(msg("Proposals"), "drafts"),
+    "clauses": Table(msg("Clauses")),
+    "rounds": Table(msg("Votes"), "campaigns"),
+    "signoffs": Table(msg("Answers in votes"), "rounds"),
+    "issues": Table(msg("Issued letters"), "campaigns"),
+    "letters": Table(msg("Published letters")),
+    "deliveries": Table(msg("Deliveries"), "campaigns"),
+    "responses": Table(msg("Responses"), "campaigns"),
+    "demands": Table(msg("Demands"), "campaigns"),
+    "inquiries": Table(msg("Inquiries"), "campaigns"),
+    "messages": Table(msg("Messages")),
+    "log": Table(msg("Log")),
 }
 
 
-def ask(session: Session, act: Act, *, table: str, kind: str) -> str:
+def ask(session: Session, act: Actor, *, table: str, kind: str) -> str:
     """Have a table of `TABLES` written as a file of a *kind* of `grid.TYPES`; the errand's id."""
-    require(act, Permission.table_export)
+    require_permission(act, Permission.table_export)
     return tasks.ask(
         session,
         act,
         kind=EXPORT,
         key=f"{EXPORT}:{table}:{kind}",
-        title=say("The table “%(name)s” (.%(kind)s)", name=TABLES[table].title, kind=kind),
-        steps=(Step(say("Collect the tables"), 1), Step(say("Write the files"), 1)),
+        title=msg("The table “%(name)s” (.%(kind)s)", name=TABLES[table].title, kind=kind),
+        steps=(Step(msg("Collect the tables"), 1), Step(msg("Write the files"), 1)),
         payload={"table": table, "kind": kind},
-        onward=Onward("/exports", say("Export another table")),
+        onward=NextLink("/exports", msg("Export another table")),
     )
 
 
-def exporter(house: House) -> Work:
+def exporter(house: Installation) -> Work:
     """The worker's part of `ask`."""
 
-    def make(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         table, kind = payload["table"], payload["kind"]
         progress.step(0)
         items = list(_items(act, table, house))
         progress.step(1)
         headings = list(tabular.columns(OPERATIONS[f"list_{table}"].item, items))
         data = tabular.file(kind, table, headings, tabular.rows(headings, items))
-        said = say_n("The table has %(n)s row.", "The table has %(n)s rows.", len(items))
-        return Ending(
+        said = msg_plural("The table has %(n)s row.", "The table has %(n)s rows.", len(items))
+        return TaskResult(
             lambda _session, _act: said,
             File(house.passing.put(data), f"{table}.{kind}", tabular.TYPES[kind], len(data)),
         )
@@ -98,7 +98,7 @@ def exporter(house: House) -> Work:
     return make
 
 
-def _items(act: Act, table: str, house: House) -> Iterator[dict[str, Any]]:
+def _items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:
     operation, within = OPERATIONS[f"list_{table}"], TABLES[table].within
     given = {"house": house} if "house" in operation.takes else {}
     for parts in (
@@ -107,7 +107,7 @@ def _items(act: Act, table: str, house: House) -> Iterator[dict[str, Any]]:
         yield from _all_pages(act, operation, given | parts)
 
 
-def _all_pages(act: Act, operation: Operation, given: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+def _all_pages(act: Actor, operation: Operation, given: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     assert operation.paging is not None
     cursor: str | None = ""
     while cursor is not None:

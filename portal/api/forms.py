@@ -12,16 +12,16 @@ from portal.api.rest.scopes import WORDS
 from portal.core.permissions import Permission
 from portal.members.forms.registry import CheckboxesField
 from portal.web.context import language
-from portal.web.forms import Form, ProofForm
+from portal.web.forms import Form, StepUpForm
 
 
-class RevokeForm(ProofForm):
+class RevokeForm(StepUpForm):
     """A token to be revoked."""
 
     permission = Permission.token_manage
 
 
-class TokenForm(ProofForm):
+class TokenForm(StepUpForm):
     """A new token, or OAuth client."""
 
     permission = Permission.token_manage
@@ -35,20 +35,20 @@ class TokenForm(ProofForm):
     client = BooleanField(_l("The program uses OAuth 2 (client credentials)"))
 
 
-class DisableForm(ProofForm):
+class DisableForm(StepUpForm):
     """An endpoint to be disabled."""
 
     permission = Permission.webhook_manage
 
 
-class RotateForm(ProofForm):
+class RotateForm(StepUpForm):
     """Another secret for an endpoint."""
 
     permission = Permission.webhook_manage
     at_once = BooleanField(_l("Others may know the old secret: end it at once"))
 
 
-class WebhookForm(ProofForm):
+class WebhookForm(StepUpForm):
     """A new webhook endpoint."""
 
     permission = Permission.webhook_manage

@@ -10,13 +10,13 @@ from portal.api import exports
 from portal.api.auth import tokens
 from portal.api.rest import idempotency
 from portal.api.webhooks import delivery
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.tasks.runner import Work
 
 
-def register_jobs(jobs: JobRegistry, installation: House) -> None:
+def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
     hour = timedelta(hours=1)
     jobs.add_handler(Lane.webhooks, delivery.JOB, delivery.deliverer(installation.settings.secrets))
     jobs.add_periodic(
@@ -38,17 +38,17 @@ def register_jobs(jobs: JobRegistry, installation: House) -> None:
     )
 
 
-def get_task_handlers(installation: House) -> dict[str, Work]:
+def get_task_handlers(installation: Installation) -> dict[str, Work]:
     return {exports.EXPORT: exports.exporter(installation)}
 
 
-def _queue_webhooks(act: Act) -> None:
+def _queue_webhooks(act: Actor) -> None:
     db.run(delivery.queue_calls, act)
 
 
-def _revoke_tokens(act: Act) -> None:
+def _revoke_tokens(act: Actor) -> None:
     db.run(tokens.revoke_forfeited, act)
 
 
-def _delete_saved_responses(act: Act) -> None:
+def _delete_saved_responses(act: Actor) -> None:
     db.run(idempotency.sweep, act)

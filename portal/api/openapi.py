@@ -11,7 +11,7 @@ from pydantic import Field
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 
 from portal.api.rest.operations import KEY, PREFIX, TOKEN_PATH, Operation
-from portal.api.rest.schemas import Shown
+from portal.api.rest.schemas import ResponseModel
 from portal.api.rest.scopes import WORDS
 from portal.api.v1 import GROUPS, OPERATIONS
 
@@ -35,14 +35,14 @@ _REFUSALS: Final = {
 }
 
 
-class Fault(Shown):
+class Fault(ResponseModel):
     """One thing that is wrong with a request."""
 
     where: str
     what: str
 
 
-class Problem(Shown):
+class Problem(ResponseModel):
     """A refusal (RFC 9457), in the language of Accept-Language."""
 
     type: Annotated[str, Field(description="What follows `#` is a code that programs can rely on.")]

@@ -25,12 +25,12 @@ from portal.api.rest.operations import KEY, PREFIX, TOKEN_PATH, Operation
 from portal.api.rest.schemas import Download, IfMatch, Moved, etag_of, json_text
 from portal.api.v1 import OPERATIONS
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_bytes, digest_of
-from portal.core.errors import Forbidden, Problem, Refused, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, Forbidden, PortalError, StaleDataError
+from portal.core.i18n.messages import msg
 from portal.web.access import public
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.responses import as_file
 
 bp = Blueprint("v1", __name__)
@@ -42,14 +42,14 @@ class ScopeNeeded(Forbidden):
     code = "insufficient-scope"
 
 
-class NoJson(Refused):
+class NoJson(PortalError):
     """The body is of another media type."""
 
     status: ClassVar[int] = 415
     code: ClassVar[str] = "json-needed"
 
 
-class VersionNeeded(Refused):
+class VersionNeeded(PortalError):
     """An edit does not say what it edits (RFC 6585 §3)."""
 
     status: ClassVar[int] = 428
@@ -72,7 +72,7 @@ def access_token() -> Response:
 
 def _serve(operation: Operation, parts: dict[str, str]) -> Response:
     caller = _caller(operation) if operation.scope else None
-    act = caller.act if caller else current_act()
+    act = caller.act if caller else current_actor()
     if operation.counted:
         operation.counted(act)
     key = _key(caller) if caller and operation.writes else None
@@ -90,9 +90,9 @@ def _serve(operation: Operation, parts: dict[str, str]) -> Response:
 
 def _caller(operation: Operation) -> Caller:
     scheme, _, secret = request.headers.get("Authorization", "").partition(" ")
-    caller = enter(current_act(), secret.strip() if scheme.lower() == "bearer" else "", TokenKind.bearer)
+    caller = enter(current_actor(), secret.strip() if scheme.lower() == "bearer" else "", TokenKind.bearer)
     if operation.scope not in caller.scopes:
-        raise ScopeNeeded(say("This needs a token with the scope %(scope)s.", scope=operation.scope))
+        raise ScopeNeeded(msg("This needs a token with the scope %(scope)s.", scope=operation.scope))
     return caller
 
 
@@ -101,11 +101,11 @@ def _arguments(operation: Operation) -> dict[str, Any]:
     found: dict[str, Any] = {}
     if operation.edits:
         if "If-Match" not in request.headers:
-            raise VersionNeeded(say("Send the ETag of what you read in the header If-Match."))
+            raise VersionNeeded(msg("Send the ETag of what you read in the header If-Match."))
         found["if_match"] = IfMatch(request.if_match.contains)
     if operation.body:
         if not request.is_json:
-            raise NoJson(say("Send JSON, with the header Content-Type: application/json."))
+            raise NoJson(msg("Send JSON, with the header Content-Type: application/json."))
         found["body"] = parsing.body(operation.body, request.get_data())
     if operation.paging:
         found["paging"] = parsing.query(operation.paging, request.args.to_dict(flat=False))
@@ -119,23 +119,26 @@ def _key(caller: Caller) -> idempotency.Key | None:
     if text is None:
         return None
     if not re.fullmatch(KEY, text):
-        raise parsing.Malformed([Problem("Idempotency-Key", parsing.unfit(KEY))])
+        raise parsing.Malformed([FieldError("Idempotency-Key", parsing.unfit(KEY))])
     asked = digest_of([request.method, request.path, digest_bytes(request.get_data())])
     return idempotency.Key(caller.token_id, text, asked)
 
 
 def _write(
-    operation: Operation, caller: Caller, key: idempotency.Key | None, use_case: Callable[[Session, Act], Any]
+    operation: Operation,
+    caller: Caller,
+    key: idempotency.Key | None,
+    use_case: Callable[[Session, Actor], Any],
 ) -> Response:
     """The act, the entry that says by which token, and the kept answer: one transaction."""
 
-    def do(session: Session, act: Act) -> str:
+    def do(session: Session, act: Actor) -> str:
         shown = use_case(session, act)
         log.append(session, act, "api:token:used", caller.token_id, {"operation": operation.name})
         return "" if shown is None else json_text(shown)
 
     @wraps(operation.function)  # the metrics count use cases by name
-    def once(session: Session, act: Act) -> tuple[str, bool]:
+    def once(session: Session, act: Actor) -> tuple[str, bool]:
         return (
             idempotency.once(session, act, key, partial(do, session, act))
             if key
@@ -144,7 +147,7 @@ def _write(
 
     try:
         text, is_repeated = db.run(once, caller.act)
-    except Stale as error:
+    except StaleDataError as error:
         if operation.edits:  # it moved between our look and the room's lock
             raise Moved from error
         raise

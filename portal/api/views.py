@@ -21,16 +21,16 @@ from portal.api.v1 import GROUPS
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
 from portal.config import Settings
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded
-from portal.core.i18n.messages import say, say_n
+from portal.core.errors import Conflict, FieldError, NotFound, ProofNeeded, ValidationError
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import ical
 from portal.identity.views.base import keep_problems
 from portal.web.access import public, route
-from portal.web.context import current_act, speaking
+from portal.web.context import current_actor, speaking
 from portal.web.forms import Form
 from portal.web.parameters import whole_number
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("api", __name__)
 T = TypeVar("T")
@@ -41,16 +41,16 @@ def _settings() -> Settings:
     return settings
 
 
-def _made(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[Problem], int]:
+def _made(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldError], int]:
     """The secret that a sent form makes, what is wrong, the status. No redirect: it is shown only once."""
     if not form.validate_on_submit():
         return None, (), 422 if form.errors else 200
     try:
         return make(), (), 200
-    except Invalid as error:
+    except ValidationError as error:
         return None, keep_problems(form, error), 422
     except (ProofNeeded, Conflict) as error:
-        return None, (Problem("", error.sentence),), 422
+        return None, (FieldError("", error.sentence),), 422
 
 
 @public(bp, "/api/docs")
@@ -69,23 +69,31 @@ def tokens_() -> ResponseReturnValue:
 
     def make() -> tokens.Made:
         return db.run(
-            tokens.create, form.prove(), name=form.name.data, valid_for=timedelta(days=form.days.data),
-            scopes=[Scope(one) for one in form.scopes.data or ()], client=form.client.data,
-        )  # fmt: skip
+            tokens.create,
+            form.prove(),
+            name=form.name.data,
+            valid_for=timedelta(days=form.days.data),
+            scopes=[Scope(one) for one in form.scopes.data or ()],
+            client=form.client.data,
+        )
 
     made, problems, status = _made(form, make)
     return render_template(
-        "api/tokens.html", form=TokenForm(formdata=None).binds("new") if made else form, made=made,
-        problems=problems, tokens=db.read(tokens.tokens, current_act()),
-        revoke=RevokeForm(formdata=None).binds, token_url=_settings().base_url + TOKEN_PATH,
-    ), status  # fmt: skip
+        "api/tokens.html",
+        form=TokenForm(formdata=None).binds("new") if made else form,
+        made=made,
+        problems=problems,
+        tokens=db.read(tokens.tokens, current_actor()),
+        revoke=RevokeForm(formdata=None).binds,
+        token_url=_settings().base_url + TOKEN_PATH,
+    ), status
 
 
 @route(bp, "/api/tokens/<token_id>/revoke", Permission.token_manage, methods=("POST",))
 def revoke(token_id: str) -> ResponseReturnValue:
     """Make a token useless."""
     db.run(tokens.revoke, RevokeForm().binds(token_id).prove(), token_id=token_id)
-    return done(say("The token is revoked."), ".tokens")
+    return flash_and_redirect(msg("The token is revoked."), ".tokens")
 
 
 # --- webhooks -------------------------------------------------------------------------------------
@@ -104,16 +112,19 @@ def webhooks_() -> ResponseReturnValue:
 
     made, problems, status = _made(form, make)
     return render_template(
-        "api/webhooks.html", form=WebhookForm(formdata=None).binds("new") if made else form, made=made,
-        problems=problems, endpoints=db.read(webhooks.endpoints, current_act()),
+        "api/webhooks.html",
+        form=WebhookForm(formdata=None).binds("new") if made else form,
+        made=made,
+        problems=problems,
+        endpoints=db.read(webhooks.endpoints, current_actor()),
         disable=DisableForm(formdata=None).binds,
-    ), status  # fmt: skip
+    ), status
 
 
 @route(bp, "/api/webhooks/<endpoint_id>", Permission.webhook_manage, methods=("GET", "POST"))
 def webhook(endpoint_id: str) -> ResponseReturnValue:
     """One endpoint: its calls, and another secret for it."""
-    form, act = RotateForm().binds(webhooks.ROTATE, endpoint_id), current_act()
+    form, act = RotateForm().binds(webhooks.ROTATE, endpoint_id), current_actor()
 
     def make() -> str:
         return db.run(
@@ -126,28 +137,31 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
 
     made, problems, status = _made(form, make)
     return render_template(
-        "api/webhook.html", form=form, made=made, problems=problems,
+        "api/webhook.html",
+        form=form,
+        made=made,
+        problems=problems,
         endpoint=db.read(webhooks.endpoint, act, endpoint_id=endpoint_id),
         calls=db.read(delivery.attempts, act, endpoint_id=endpoint_id, page=whole_number("page", 1)),
         lost=len(db.read(delivery.given_up, act, endpoint_id=endpoint_id)),
-    ), status  # fmt: skip
+    ), status
 
 
 @route(bp, "/api/webhooks/<endpoint_id>/replay", Permission.webhook_replay, methods=("POST",))
 def replay(endpoint_id: str) -> ResponseReturnValue:
     """Call again: for one attempt's entry, or for all that were given up."""
     count = db.run(
-        delivery.replay, current_act(), endpoint_id=endpoint_id, attempt_id=request.form.get("attempt")
+        delivery.replay, current_actor(), endpoint_id=endpoint_id, attempt_id=request.form.get("attempt")
     )
-    said = say_n("%(n)s call is made again.", "%(n)s calls are made again.", count)
-    return done(said, ".webhook", endpoint_id=endpoint_id)
+    said = msg_plural("%(n)s call is made again.", "%(n)s calls are made again.", count)
+    return flash_and_redirect(said, ".webhook", endpoint_id=endpoint_id)
 
 
 @route(bp, "/api/webhooks/<endpoint_id>/disable", Permission.webhook_manage, methods=("POST",))
 def disable(endpoint_id: str) -> ResponseReturnValue:
     """Call an endpoint no more."""
     db.run(webhooks.disable, DisableForm().binds(endpoint_id).prove(), endpoint_id=endpoint_id)
-    return done(say("The endpoint is disabled."), ".webhooks")
+    return flash_and_redirect(msg("The endpoint is disabled."), ".webhooks")
 
 
 # --- exports and the calendar ---------------------------------------------------------------------
@@ -159,14 +173,14 @@ def exports() -> ResponseReturnValue:
     form = ExportForm()
     if not form.validate_on_submit():
         return render_template("api/exports.html", form=form), 422 if form.errors else 200
-    errand_id = db.run(api_exports.ask, current_act(), table=form.table.data, kind=form.kind.data)
+    errand_id = db.run(api_exports.ask, current_actor(), table=form.table.data, kind=form.kind.data)
     return redirect(url_for("errands.show", errand_id=errand_id), 303)
 
 
 @route(bp, "/calendar", Permission.calendar_subscribe, methods=("GET", "POST"))
 def calendar() -> ResponseReturnValue:
     """The address at which a calendar program follows this seat's deadlines."""
-    act, address = current_act(), None
+    act, address = current_actor(), None
     if request.method == "POST":
         address = _settings().base_url + url_for(".feed", token=db.run(tokens.subscribe, act).secret)
     return render_template("api/calendar.html", address=address, feed=db.read(tokens.subscription, act))
@@ -175,15 +189,15 @@ def calendar() -> ResponseReturnValue:
 @route(bp, "/calendar/end", Permission.calendar_subscribe, methods=("POST",))
 def end_feed() -> ResponseReturnValue:
     """Make that address useless."""
-    db.run(tokens.unsubscribe, current_act())
-    return done(say("The address of your calendar works no more."), ".calendar")
+    db.run(tokens.unsubscribe, current_actor())
+    return flash_and_redirect(msg("The address of your calendar works no more."), ".calendar")
 
 
 @public(bp, "/calendar/<token>.ics")
 def feed(token: str) -> ResponseReturnValue:
     """The deadlines of the seat whose secret is in the address: calendar programs cannot sign in."""
     try:
-        act = enter(current_act(), token, TokenKind.calendar).act
+        act = enter(current_actor(), token, TokenKind.calendar).act
     except tokens.TokenNeeded:
         raise NotFound from None
     with speaking(act.language):

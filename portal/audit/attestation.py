@@ -23,9 +23,9 @@ from portal.audit.log import SignedCheckpoint
 from portal.audit.models import Attested, LogAttestation, LogCheckpoint
 from portal.audit.signed_note import NoteError, split_note
 from portal.audit.witness import Cosigner, submission
-from portal.core.actor import Act
-from portal.core.errors import NotFound, Refused
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor
+from portal.core.errors import NotFound, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib import http_client
 
 SECONDS: Final = 10.0
@@ -33,7 +33,7 @@ SECONDS: Final = 10.0
 SKEW: Final = timedelta(hours=1)
 """How far a party's time may be from ours; what is kept here can never be corrected."""
 _MAX_BYTES: Final = 128 * 1024
-_REACH: Final = http_client.Reach(loopback=True, private=True, plain=True)
+_REACH: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
 """Addresses are the operator's own setting, and what is answered is signed."""
 
 _log = logging.getLogger(__name__)
@@ -41,11 +41,11 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Attester:
-    """A third party. ``ask`` gives its evidence of a checkpoint and the time in it, or raises `Refused`."""
+    """A third party. ``ask`` gives its evidence of a checkpoint and the time in it, or raises `PortalError`."""
 
     kind: Attested
     name: str
-    ask: Callable[[Act, SignedCheckpoint], tuple[bytes, datetime]]
+    ask: Callable[[Actor, SignedCheckpoint], tuple[bytes, datetime]]
 
 
 @dataclass(frozen=True)
@@ -69,14 +69,14 @@ def anchor(name: str, stamp: Callable[[bytes], tuple[bytes, datetime]]) -> Attes
     return Attester(Attested.stamped, name, lambda _act, point: stamp(point.text.encode()))
 
 
-def _cosigned(key: Cosigner, url: str, act: Act, point: SignedCheckpoint) -> tuple[bytes, datetime]:
+def _cosigned(key: Cosigner, url: str, act: Actor, point: SignedCheckpoint) -> tuple[bytes, datetime]:
     # The witness says where it stands: our own notes of that would be wrong after an answer that was lost.
     answer = _submit(url, submission(0, (), point.text))
     if answer.status == 409 and answer.body.strip().isdigit() and len(answer.body) <= 20:
         old = int(answer.body)
         if old > point.size:
-            raise Refused(
-                say(
+            raise PortalError(
+                msg(
                     "The witness has seen this log with %(seen)s entries, more than the %(now)s shown to it. "
                     "See whether the database is an old one, or another installation uses the log’s key.",
                     seen=old,
@@ -86,11 +86,11 @@ def _cosigned(key: Cosigner, url: str, act: Act, point: SignedCheckpoint) -> tup
         proof = db.read(lambda session, _act: log.consistency(session, old, point.size), act)
         answer = _submit(url, submission(old, proof, point.text))
     if answer.status != 200:
-        raise Refused(_refusal(answer.status))
+        raise PortalError(_refusal(answer.status))
     try:
         line, seconds = key.cosignature(split_note(point.text)[0], answer.body.decode(errors="replace"))
     except NoteError as error:
-        raise Refused(error.sentence) from error
+        raise PortalError(error.sentence) from error
     return line.encode(), datetime.fromtimestamp(min(seconds, 1 << 36), UTC)  # within Python's years
 
 
@@ -101,22 +101,22 @@ def _submit(url: str, body: bytes) -> http_client.Answer:
             "POST", address, headers={}, body=body, reach=_REACH, seconds=SECONDS, most_bytes=_MAX_BYTES
         )
     except (OSError, HTTPException, ValueError) as error:
-        raise Refused(say("No usable answer came (%(reason)s).", reason=error)) from error
+        raise PortalError(msg("No usable answer came (%(reason)s).", reason=error)) from error
 
 
-def _refusal(status: int) -> Sentence:
+def _refusal(status: int) -> LazyMessage:
     if status in {403, 404}:
-        return say("The witness does not know this log’s key. Give it to whoever runs the witness.")
+        return msg("The witness does not know this log’s key. Give it to whoever runs the witness.")
     if status in {409, 422}:
-        return say("The log does not continue what the witness saw. Compare the database with its backups.")
-    return say("No usable answer came (%(reason)s).", reason=f"HTTP {status}")
+        return msg("The log does not continue what the witness saw. Compare the database with its backups.")
+    return msg("No usable answer came (%(reason)s).", reason=f"HTTP {status}")
 
 
 # --- asking ---------------------------------------------------------------------------------------
 
 
 def owed(
-    session: Session, act: Act, *, parties: Sequence[Attester], at_once: bool = False
+    session: Session, act: Actor, *, parties: Sequence[Attester], at_once: bool = False
 ) -> list[tuple[Attester, SignedCheckpoint]]:
     """Who has not attested the checkpoint of the day (UTC) yet; with *at_once*, the latest one.
 
@@ -134,15 +134,15 @@ def owed(
 
 
 def attest(
-    act: Act, parties: Sequence[Attester], *, at_once: bool = False
-) -> list[tuple[str, Sentence | None]]:
+    act: Actor, parties: Sequence[Attester], *, at_once: bool = False
+) -> list[tuple[str, LazyMessage | None]]:
     """Ask those who are `owed`, outside of any transaction; each name, with what went wrong or None."""
-    told: list[tuple[str, Sentence | None]] = []
+    told: list[tuple[str, LazyMessage | None]] = []
     for party, point in db.read(owed, act, parties=parties, at_once=at_once):
         try:
             evidence, at = party.ask(act, point)
             db.run(_keep, act, Attestation(party.kind, party.name, point.size, at), evidence)
-        except Refused as refused:
+        except PortalError as refused:
             _log.warning("%s has not attested the log: %s", party.name, refused.sentence)
             told.append((party.name, refused.sentence))
         else:
@@ -150,10 +150,10 @@ def attest(
     return told
 
 
-def _keep(session: Session, act: Act, one: Attestation, evidence: bytes) -> None:
+def _keep(session: Session, act: Actor, one: Attestation, evidence: bytes) -> None:
     # Not an entry of the log: that would give every day something new to attest.
     if abs(one.at - act.at) > SKEW:
-        raise Refused(say("Its clock and this machine’s differ by more than an hour."))
+        raise PortalError(msg("Its clock and this machine’s differ by more than an hour."))
     row = db.insert(session, LogAttestation).values(**vars(one), evidence=evidence, asked_at=act.at)
     session.execute(row.on_conflict_do_nothing())
 
@@ -161,7 +161,7 @@ def _keep(session: Session, act: Act, one: Attestation, evidence: bytes) -> None
 # --- reading --------------------------------------------------------------------------------------
 
 
-def latest(session: Session, _act: Act) -> list[Attestation]:
+def latest(session: Session, _act: Actor) -> list[Attestation]:
     """The last attestation of each party that ever gave one, those of most entries first."""
     party = LogAttestation.kind, LogAttestation.name
     size = sa.func.max(LogAttestation.size)
@@ -169,7 +169,7 @@ def latest(session: Session, _act: Act) -> list[Attestation]:
     return [Attestation(*row) for row in session.execute(query.order_by(size.desc(), *party))]
 
 
-def evidence_of(session: Session, _act: Act, *, position: int) -> Mapping[str, bytes]:
+def evidence_of(session: Session, _act: Actor, *, position: int) -> Mapping[str, bytes]:
     """Files, by name, which show that others saw an entry: of each party the earliest that covers it.
 
     In a folder for each checkpoint: the entry's proof with the cosignatures, the checkpoint as it was
@@ -190,7 +190,7 @@ def evidence_of(session: Session, _act: Act, *, position: int) -> Mapping[str, b
         stamps = (one.evidence for one in given if one.kind is Attested.stamped)
         files |= {f"{size}/checkpoint.{number}.tst": one for number, one in enumerate(stamps, start=1)}
     if not files:
-        raise NotFound(say("No witness or time-stamp authority has attested this entry."))
+        raise NotFound(msg("No witness or time-stamp authority has attested this entry."))
     return files
 
 

@@ -21,7 +21,7 @@ from portal.audit.log import Inconsistent, person_hash, require_consistent, size
 from portal.audit.models import LogCheckpoint, LogEntry, LogNode
 from portal.audit.signed_note import Checkpoint, NoteError, open_checkpoint
 from portal.core.digest import canonical
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 MAX_PROBLEMS = 100
 BATCH = 1_000
@@ -35,7 +35,7 @@ class LogCheck:
 
     size: int
     checkpoints: int
-    problems: tuple[Sentence, ...]
+    problems: tuple[LazyMessage, ...]
 
     @property
     def is_sound(self) -> bool:
@@ -56,7 +56,7 @@ def check(session: Session, key: LogKey | None) -> LogCheck:
     return LogCheck(size(session), checkpoints, tuple(problems))
 
 
-def _problems(session: Session, key: LogKey | None) -> Iterator[Sentence]:
+def _problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage]:
     roots = _signed_roots(session)
     edge: dict[tuple[int, int], bytes] = {}
     made: list[tuple[int, int, bytes]] = []
@@ -64,7 +64,7 @@ def _problems(session: Session, key: LogKey | None) -> Iterator[Sentence]:
     rows = session.scalars(sa.select(LogEntry).order_by(LogEntry.position).execution_options(yield_per=BATCH))
     for row in rows:
         if row.position != expected:
-            yield say(
+            yield msg(
                 "Position %(expected)s is missing; the next entry has position %(found)s.",
                 expected=expected,
                 found=row.position,
@@ -77,7 +77,7 @@ def _problems(session: Session, key: LogKey | None) -> Iterator[Sentence]:
         expected += 1
         edge = {place: edge[place] for place in merkle.frontier(expected)}
         if expected in roots and roots.pop(expected) != merkle.root(expected, _reader(edge)):
-            yield say("The checkpoint over %(size)s entries has another root than these.", size=expected)
+            yield msg("The checkpoint over %(size)s entries has another root than these.", size=expected)
         session.expunge(row)
         if len(made) >= BATCH:
             yield from _node_problems(session, made)
@@ -85,7 +85,7 @@ def _problems(session: Session, key: LogKey | None) -> Iterator[Sentence]:
     yield from _node_problems(session, made)
     yield from _count_problems(session, expected, nodes + len(made))
     for missing in sorted(roots):
-        yield say("There is a checkpoint over %(size)s entries, but so many there are not.", size=missing)
+        yield msg("There is a checkpoint over %(size)s entries, but so many there are not.", size=missing)
     if key is not None:
         yield from _signature_problems(session, key)
 
@@ -94,28 +94,28 @@ def _reader(nodes: Mapping[tuple[int, int], bytes]) -> merkle.Read:
     return lambda level, place: nodes[level, place]
 
 
-def _entry_problems(row: LogEntry) -> Iterator[Sentence]:
+def _entry_problems(row: LogEntry) -> Iterator[LazyMessage]:
     if merkle.leaf_hash(row.entry) != row.leaf:
-        yield say("Entry %(position)s does not have the hash stored with it.", position=row.position)
+        yield msg("Entry %(position)s does not have the hash stored with it.", position=row.position)
     try:
         told = json.loads(row.entry)
         is_entry = set(told) in (_OPEN, _COMMITMENT) and canonical(told) == row.entry
     except (ValueError, TypeError):
         is_entry = False
     if not is_entry:
-        yield say("Entry %(position)s is not an entry in canonical JSON.", position=row.position)
+        yield msg("Entry %(position)s is not an entry in canonical JSON.", position=row.position)
         return
     is_commitment = set(told) == _COMMITMENT
     if is_commitment and row.salt is not None:
         opening = {"salt": row.salt.hex(), "content": row.content}
         if not commitment.opens(row.entry, opening):
-            yield say(
+            yield msg(
                 "Entry %(position)s is not opened by the content stored with it.", position=row.position
             )
     if told["at"] != commitment.time_text(row.at) or not _told_by_row(
         row, row.content if is_commitment else told
     ):
-        yield say("Entry %(position)s says something else than its row.", position=row.position)
+        yield msg("Entry %(position)s says something else than its row.", position=row.position)
 
 
 def _told_by_row(row: LogEntry, content: Any) -> bool:
@@ -130,7 +130,7 @@ def _told_by_row(row: LogEntry, content: Any) -> bool:
     return (content.get("kind"), content.get("subject")) == (row.kind, row.subject)
 
 
-def _node_problems(session: Session, made: list[tuple[int, int, bytes]]) -> Iterator[Sentence]:
+def _node_problems(session: Session, made: list[tuple[int, int, bytes]]) -> Iterator[LazyMessage]:
     stored = {
         (level, place): value
         for level, place, value in session.execute(
@@ -139,17 +139,17 @@ def _node_problems(session: Session, made: list[tuple[int, int, bytes]]) -> Iter
     }
     for level, place, value in made:
         if stored.get((level, place)) != value:
-            yield say("Node %(place)s of level %(level)s is missing or wrong.", place=place, level=level)
+            yield msg("Node %(place)s of level %(level)s is missing or wrong.", place=place, level=level)
 
 
-def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[Sentence]:
+def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[LazyMessage]:
     if size(session) != entries:
-        yield say(
+        yield msg(
             "The head says %(head)s entries, there are %(entries)s.", head=size(session), entries=entries
         )
     stored = session.scalar(sa.select(sa.func.count()).select_from(LogNode)) or 0
     if stored != nodes:
-        yield say("There are %(stored)s nodes, and should be %(nodes)s.", stored=stored, nodes=nodes)
+        yield msg("There are %(stored)s nodes, and should be %(nodes)s.", stored=stored, nodes=nodes)
 
 
 def _signed_roots(session: Session) -> dict[int, bytes]:
@@ -163,20 +163,20 @@ def _signed_roots(session: Session) -> dict[int, bytes]:
     return roots
 
 
-def _signature_problems(session: Session, key: LogKey) -> Iterator[Sentence]:
+def _signature_problems(session: Session, key: LogKey) -> Iterator[LazyMessage]:
     for row in session.scalars(sa.select(LogCheckpoint)):
         try:
             sizes = open_checkpoint(row.text, *key.verifiers).size, row.size
         except NoteError as error:
-            yield say(
+            yield msg(
                 "The checkpoint over %(size)s entries: %(reason)s", size=row.size, reason=error.sentence
             )
             continue
         if sizes[0] != sizes[1]:
-            yield say("The checkpoint over %(size)s entries says another number.", size=row.size)
+            yield msg("The checkpoint over %(size)s entries says another number.", size=row.size)
 
 
-def _memory_problems(session: Session, key: LogKey) -> list[Sentence]:
+def _memory_problems(session: Session, key: LogKey) -> list[LazyMessage]:
     try:
         require_consistent(session, key)
     except Inconsistent as error:

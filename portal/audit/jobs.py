@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import attestation, log
 from portal.audit.keys import LogKey
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
 
 
@@ -32,14 +32,14 @@ def register_jobs(jobs: JobRegistry, log_key: LogKey, attesters: Sequence[attest
     )
 
 
-def _sign_checkpoint(log_key: LogKey, act: Act) -> None:
+def _sign_checkpoint(log_key: LogKey, act: Actor) -> None:
     db.run(log.sign_checkpoint, act, key=log_key)
 
 
-def _has_unsigned_entries(session: Session, _act: Act) -> bool:
+def _has_unsigned_entries(session: Session, _act: Actor) -> bool:
     checkpoint = log.latest_checkpoint(session)
     return checkpoint is None or checkpoint.size != log.size(session)
 
 
-def _attest(attesters: Sequence[attestation.Attester], act: Act) -> None:
+def _attest(attesters: Sequence[attestation.Attester], act: Actor) -> None:
     attestation.attest(act, attesters)

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from portal.audit.signed_note import Checkpoint, NoteError, Signer, Verifier, open_checkpoint, sign_checkpoint
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 
 REHEARSAL = "/rehearsal"
@@ -104,7 +104,7 @@ def _signer(path: Path, origin: str) -> Signer:
     except ValueError:
         seed = b""
     if len(seed) != 32:
-        raise NoteError(say("The log’s key file does not hold 64 hexadecimal digits."))
+        raise NoteError(msg("The log’s key file does not hold 64 hexadecimal digits."))
     return Signer(origin, seed)
 
 
@@ -118,7 +118,7 @@ def change_key(path: Path, origin: str) -> LogKey:
     before = path.with_name(BEFORE)
     if now.beside is not None:
         raise NoteError(
-            say(
+            msg(
                 "The key before this one still signs too. Remove %(file)s first.",
                 file=before,
             )
@@ -143,7 +143,7 @@ def settled_origin(path: Path, wanted: str, *, insisted: bool) -> str:
     if wanted != chosen and (insisted or wanted.endswith(REHEARSAL) != chosen.endswith(REHEARSAL)):
         if memory.exists():
             raise NoteError(
-                say(
+                msg(
                     "The log of this installation is called %(settled)s and has signed under that name, so "
                     "it cannot become %(wanted)s. Take back RENSHO_LOG_ORIGIN or RENSHO_REHEARSAL, or begin "
                     "another installation in another folder (RENSHO_DATA).",

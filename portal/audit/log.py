@@ -35,18 +35,39 @@ from portal.audit.signed_note import (
     line_begins,
     open_checkpoint,
 )
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import canonical
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 
 __all__ = [
-    "KEY_CHANGED", "MAX_BYTES", "Entry", "Inconsistent", "LogKey", "OpenEntry", "SignedCheckpoint", "append",
-    "consistency", "entries", "entry", "latest_checkpoint", "load_or_make_signer",
-    "open_entries", "open_entry", "opening", "opening_at", "person_hash", "position_of", "proof_at",
-    "proof_for", "require_consistent", "root", "sign_checkpoint", "size",
-]  # fmt: skip
+    "KEY_CHANGED",
+    "MAX_BYTES",
+    "Entry",
+    "Inconsistent",
+    "LogKey",
+    "OpenEntry",
+    "SignedCheckpoint",
+    "append",
+    "consistency",
+    "entries",
+    "entry",
+    "latest_checkpoint",
+    "load_or_make_signer",
+    "open_entries",
+    "open_entry",
+    "opening",
+    "opening_at",
+    "person_hash",
+    "position_of",
+    "proof_at",
+    "proof_for",
+    "require_consistent",
+    "root",
+    "sign_checkpoint",
+    "size",
+]
 
 T = TypeVar("T")
 
@@ -56,7 +77,7 @@ _KIND = re.compile(r"[a-z][a-z_]*:[a-z][a-z_]*:[a-z][a-z_]*")
 _WAITING = "audit.log.waiting"
 
 
-class Inconsistent(Refused):
+class Inconsistent(PortalError):
     """The log is not the one that was signed before. Nothing may be signed or started on it."""
 
     status: ClassVar[int] = 500
@@ -106,7 +127,7 @@ class SignedCheckpoint:
 # --- writing --------------------------------------------------------------------------------------
 
 
-def append(session: Session, act: Act, kind: str, subject: str, payload: Mapping[str, Any]) -> None:
+def append(session: Session, act: Actor, kind: str, subject: str, payload: Mapping[str, Any]) -> None:
     """Add an entry ``room:thing:verb`` about *subject*, written when the transaction commits.
 
     Strangers see what it says only where the kind is a public one (`commitment.PUBLIC`).
@@ -127,9 +148,17 @@ def append(session: Session, act: Act, kind: str, subject: str, payload: Mapping
         raise ValueError(f"the entry has {max(len(data), len(told))} bytes; at most {MAX_BYTES} are possible")
     waiting: list[dict[str, Any]] = session.info.setdefault(_WAITING, [])
     waiting.append(
-        {"kind": kind, "subject": subject, "at": act.at, "entry": data, "leaf": merkle.leaf_hash(data),
-         "person": act.person_id, "salt": salt, "content": None if commitment.is_public(kind) else content}
-    )  # fmt: skip
+        {
+            "kind": kind,
+            "subject": subject,
+            "at": act.at,
+            "entry": data,
+            "leaf": merkle.leaf_hash(data),
+            "person": act.person_id,
+            "salt": salt,
+            "content": None if commitment.is_public(kind) else content,
+        }
+    )
     db.before_commit(session, _write, once_key="audit.log")
 
 
@@ -181,7 +210,7 @@ def _make_head(session: Session) -> None:
 def _nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int], bytes]:
     nodes = {(row.level, row.place): row.hash for row in db.rows(session, LogNode, keys)}
     if len(nodes) != len(set(keys)):
-        raise Inconsistent(say("Nodes of the log are missing from the database. Restore it from a backup."))
+        raise Inconsistent(msg("Nodes of the log are missing from the database. Restore it from a backup."))
     return nodes
 
 
@@ -208,7 +237,7 @@ def _root(session: Session, size: int) -> bytes:
 # --- checkpoints ----------------------------------------------------------------------------------
 
 
-def sign_checkpoint(session: Session, act: Act, key: LogKey) -> SignedCheckpoint:
+def sign_checkpoint(session: Session, act: Actor, key: LogKey) -> SignedCheckpoint:
     """A signed checkpoint over all committed entries; the existing one if none came since.
 
     Entries waiting in this same transaction are not in it: what is not committed is not signed.
@@ -269,13 +298,13 @@ def require_consistent(session: Session, key: LogKey) -> None:
         ]
     except NoteError as error:
         raise Inconsistent(
-            say("The last checkpoint is not one signed by the log’s key: %(reason)s", reason=error.sentence)
+            msg("The last checkpoint is not one signed by the log’s key: %(reason)s", reason=error.sentence)
         ) from error
     now = size(session)  # last: whatever was signed before is committed by now
     for old in signed:
         if now < old.size:
             raise Inconsistent(
-                say(
+                msg(
                     "The log in the database has %(now)s entries, but a checkpoint over %(signed)s was "
                     "signed. The database is older than what was published; restore the newest backup.",
                     now=now,
@@ -284,7 +313,7 @@ def require_consistent(session: Session, key: LogKey) -> None:
             )
         if not _begins_with(session, old, now):
             raise Inconsistent(
-                say(
+                msg(
                     "The log in the database differs from the one signed at %(signed)s entries. "
                     "Sign nothing; compare the database with its backups.",
                     signed=old.size,
@@ -348,7 +377,7 @@ def consistency(session: Session, old: int, new: int) -> Sequence[bytes]:
 
 def entries(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     before: int | None = None,
     limit: int = 50,
@@ -356,7 +385,7 @@ def entries(
     subject: str | None = None,
 ) -> tuple[Entry, ...]:
     """A page of entries, newest first: at most *limit* (up to 500) below position *before*."""
-    require(act, Permission.log_read)
+    require_permission(act, Permission.log_read)
     query = sa.select(LogEntry).order_by(LogEntry.position.desc()).limit(max(1, min(limit, 500)))
     if before is not None:
         query = query.where(LogEntry.position < before)
@@ -367,9 +396,9 @@ def entries(
     return tuple(_entry(row) for row in session.scalars(query))
 
 
-def entry(session: Session, act: Act, *, position: int) -> Entry | None:
+def entry(session: Session, act: Actor, *, position: int) -> Entry | None:
     """The entry at this place, or None."""
-    require(act, Permission.log_read)
+    require_permission(act, Permission.log_read)
     row = session.get(LogEntry, position)
     return None if row is None else _entry(row)
 
@@ -384,9 +413,9 @@ def opening(session: Session, kind: str, subject: str) -> dict[str, Any] | None:
     return None if position is None else _opening(session.get_one(LogEntry, position))
 
 
-def opening_at(session: Session, act: Act, *, position: int) -> dict[str, Any] | None:
+def opening_at(session: Session, act: Actor, *, position: int) -> dict[str, Any] | None:
     """What opens the entry at this place (see `opening`), for staff."""
-    require(act, Permission.log_read)
+    require_permission(act, Permission.log_read)
     row = session.get(LogEntry, position)
     return None if row is None else _opening(row)
 
@@ -398,7 +427,7 @@ def _opening(row: LogEntry) -> dict[str, Any] | None:
 
 
 def open_entries(
-    session: Session, _act: Act, *, before: int | None = None, limit: int = 50
+    session: Session, _act: Actor, *, before: int | None = None, limit: int = 50
 ) -> tuple[OpenEntry, ...]:
     """A page of entries as any stranger may see them, newest first."""
     query = sa.select(LogEntry).order_by(LogEntry.position.desc()).limit(max(1, min(limit, 500)))
@@ -407,7 +436,7 @@ def open_entries(
     return tuple(_open_entry(row) for row in session.scalars(query))
 
 
-def open_entry(session: Session, _act: Act, *, position: int) -> OpenEntry | None:
+def open_entry(session: Session, _act: Actor, *, position: int) -> OpenEntry | None:
     """The entry at this place as any stranger may see it, or None."""
     row = session.get(LogEntry, position)
     return None if row is None else _open_entry(row)

@@ -20,7 +20,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from portal.audit import merkle
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 ED25519: Final = b"\x01"
 """The signature type of Ed25519 in signed-note."""
@@ -39,7 +39,7 @@ _CONTROL = re.compile(r"[\x00-\x09\x0b-\x1f]")
 class NoteError(ValueError):
     """A note, checkpoint, key or proof is malformed or not signed by the right key; says why."""
 
-    def __init__(self, sentence: Sentence) -> None:
+    def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
         self.sentence = sentence
 
@@ -64,12 +64,12 @@ class Verifier:
         """From ``name+hex(key id)+base64(type || key)``. Raises `NoteError`."""
         name, *rest = vkey.strip("\n").split("+", 2)
         if len(rest) != 2 or not is_key_name(name):
-            raise NoteError(say("A verifier key has the form name+key id+key; this text has not."))
+            raise NoteError(msg("A verifier key has the form name+key id+key; this text has not."))
         material = from_base64(rest[1])
         if material is None or len(material) != 33 or material[:1] != ED25519:
-            raise NoteError(say("The verifier key is not an Ed25519 key."))
+            raise NoteError(msg("The verifier key is not an Ed25519 key."))
         if rest[0] != key_id(name, material[1:]).hex():
-            raise NoteError(say("The verifier key’s identifier does not belong to its name and key."))
+            raise NoteError(msg("The verifier key’s identifier does not belong to its name and key."))
         return cls(name, material[1:])
 
     @property
@@ -94,7 +94,7 @@ class Signer:
 
     def __init__(self, name: str, seed: bytes) -> None:
         if not is_key_name(name):
-            raise NoteError(say("A log’s name is not empty and has neither spaces nor a plus sign in it."))
+            raise NoteError(msg("A log’s name is not empty and has neither spaces nor a plus sign in it."))
         self._key = Ed25519PrivateKey.from_private_bytes(seed)
         self.verifier = Verifier(name, self._key.public_key().public_bytes_raw())
 
@@ -105,7 +105,7 @@ class Signer:
     def sign(self, text: str) -> str:
         """The note: *text*, an empty line and one signature line. Raises `NoteError` for a bad text."""
         if not text.endswith("\n") or _CONTROL.search(text):
-            raise NoteError(say("The text of a note ends in a line feed and has no control characters."))
+            raise NoteError(msg("The text of a note ends in a line feed and has no control characters."))
         return f"{text}\n{self.line(text)}"
 
     def line(self, text: str) -> str:
@@ -129,10 +129,10 @@ def open_note(note: str, verifiers: Sequence[Verifier]) -> str:
         for verifier in verifiers:
             if (verifier.name, verifier.key_id) == (name, identifier):
                 if not verifier.accepts(text, signature):
-                    raise NoteError(say("The signature of %(name)s is wrong.", name=name))
+                    raise NoteError(msg("The signature of %(name)s is wrong.", name=name))
                 accepted = True
     if not accepted:
-        raise NoteError(say("The note is not signed by a key that is known here."))
+        raise NoteError(msg("The note is not signed by a key that is known here."))
     return text
 
 
@@ -155,10 +155,10 @@ def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
     _check_characters(note)
     text, gap, tail = note.rpartition("\n\n")
     if not gap or not tail.endswith("\n"):
-        raise NoteError(say("A note is a text, an empty line and signature lines; this has another form."))
+        raise NoteError(msg("A note is a text, an empty line and signature lines; this has another form."))
     lines = tail[:-1].split("\n")
     if len(lines) > MAX_SIGNATURES:
-        raise NoteError(say("The note has too many signatures."))
+        raise NoteError(msg("The note has too many signatures."))
     return text + "\n", [_signature_line(line) for line in lines]
 
 
@@ -166,7 +166,7 @@ def _signature_line(line: str) -> tuple[str, bytes, bytes]:
     dash, *rest = line.split(" ")
     material = from_base64(rest[1]) if len(rest) == 2 else None
     if dash != "—" or material is None or len(material) < 5 or not is_key_name(rest[0]):
-        raise NoteError(say("A signature line of the note is malformed."))
+        raise NoteError(msg("A signature line of the note is malformed."))
     return rest[0], material[:4], material[4:]
 
 
@@ -194,12 +194,12 @@ class Checkpoint:
         _check_characters(text)
         lines = text.split("\n")
         if len(lines) < 4 or lines.pop() or not all(lines):
-            raise NoteError(say("A checkpoint has at least three lines, none of them empty."))
+            raise NoteError(msg("A checkpoint has at least three lines, none of them empty."))
         root = from_base64(lines[2])
         if not _DECIMAL.fullmatch(lines[1]):
-            raise NoteError(say("The size in the checkpoint is not a number written the plain way."))
+            raise NoteError(msg("The size in the checkpoint is not a number written the plain way."))
         if root is None or len(root) != 32:
-            raise NoteError(say("The root hash in the checkpoint is not 32 bytes in base64."))
+            raise NoteError(msg("The root hash in the checkpoint is not 32 bytes in base64."))
         return cls(lines[0], int(lines[1]), root, tuple(lines[3:]))
 
 
@@ -216,7 +216,7 @@ def open_checkpoint(note: str, *verifiers: Verifier) -> Checkpoint:
     """
     checkpoint = Checkpoint.parse(open_note(note, verifiers))
     if checkpoint.origin != verifiers[0].name:
-        raise NoteError(say("The checkpoint is of another log: %(origin)s.", origin=checkpoint.origin))
+        raise NoteError(msg("The checkpoint is of another log: %(origin)s.", origin=checkpoint.origin))
     return checkpoint
 
 
@@ -252,19 +252,19 @@ class TlogProof:
         head, gap, checkpoint = text.partition("\n\n")
         lines = head.split("\n")
         if not gap or lines.pop(0) != _PROOF_HEADER:
-            raise NoteError(say("This is not a proof in the format %(format)s.", format=_PROOF_HEADER))
+            raise NoteError(msg("This is not a proof in the format %(format)s.", format=_PROOF_HEADER))
         extra = None
         if lines and lines[0].startswith("extra "):
             extra = from_base64(lines.pop(0).removeprefix("extra "))
             if extra is None:
-                raise NoteError(say("The extra line of the proof is not base64."))
+                raise NoteError(msg("The extra line of the proof is not base64."))
         index = lines.pop(0).removeprefix("index ") if lines and lines[0].startswith("index ") else ""
         if not _DECIMAL.fullmatch(index):
-            raise NoteError(say("The proof has no index line, or no plain number in it."))
+            raise NoteError(msg("The proof has no index line, or no plain number in it."))
         hashes = [from_base64(line) for line in lines]
         whole = tuple(value for value in hashes if value is not None and len(value) == 32)
         if len(whole) != len(hashes) or len(hashes) > MAX_HASHES:
-            raise NoteError(say("The hashes of the proof are not at most 63 lines of 32 bytes in base64."))
+            raise NoteError(msg("The hashes of the proof are not at most 63 lines of 32 bytes in base64."))
         split_note(checkpoint)
         return cls(int(index), whole, checkpoint, extra)
 
@@ -275,7 +275,7 @@ class TlogProof:
         """
         checkpoint = open_checkpoint(self.checkpoint, verifier)
         if not merkle.verify_inclusion(self.index, checkpoint.size, leaf, self.hashes, checkpoint.root):
-            raise NoteError(say("The proof does not lead from the entry to the root of the checkpoint."))
+            raise NoteError(msg("The proof does not lead from the entry to the root of the checkpoint."))
         return checkpoint
 
 
@@ -289,13 +289,13 @@ def is_key_name(name: str) -> bool:
 
 def _check_characters(text: str) -> None:
     if len(text) > MAX_BYTES:
-        raise NoteError(say("The text is too long to be a note or a proof."))
+        raise NoteError(msg("The text is too long to be a note or a proof."))
     if _CONTROL.search(text):
-        raise NoteError(say("The text has control characters in it; a note has none but line feeds."))
+        raise NoteError(msg("The text has control characters in it; a note has none but line feeds."))
     try:
         text.encode()
     except UnicodeEncodeError as error:
-        raise NoteError(say("The text is not valid UTF-8.")) from error
+        raise NoteError(msg("The text is not valid UTF-8.")) from error
 
 
 def to_base64(data: bytes) -> str:

@@ -26,13 +26,13 @@ from portal.audit import attestation, log
 from portal.audit.keys import LogKey
 from portal.audit.log import Entry, OpenEntry, SignedCheckpoint
 from portal.audit.models import LogEntry, LogNode
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.digest import canonical
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.web.access import public, route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.parameters import whole_number
 
 bp = Blueprint("audit", __name__)
@@ -45,9 +45,9 @@ _FOREVER: Final = "public, max-age=31536000, immutable"
 _TEXT: Final = "text/plain; charset=utf-8"
 
 
-def _reader() -> Act:
+def _reader() -> Actor:
     # Entries as they are hashed are public, and read as the portal itself: not as whoever looks.
-    return system_act(datetime.now(UTC))
+    return system_actor(datetime.now(UTC))
 
 
 def _key() -> LogKey:
@@ -62,15 +62,21 @@ def _key() -> LogKey:
 def index() -> ResponseReturnValue:
     """The latest checkpoint, the key to check it with, and the entries, newest first."""
     before = whole_number("before", 0, most=(1 << 63) - 1) or None
-    entries, size, checkpoint = db.read(_page, current_act(), before=before)
+    entries, size, checkpoint = db.read(_page, current_actor(), before=before)
     return render_template(
-        "audit/index.html", entries=entries, size=size, checkpoint=checkpoint, key=_key(), page=PAGE,
-        whole=current_act().may(Permission.log_read), attested=db.read(attestation.latest, _reader()),
-    )  # fmt: skip
+        "audit/index.html",
+        entries=entries,
+        size=size,
+        checkpoint=checkpoint,
+        key=_key(),
+        page=PAGE,
+        whole=current_actor().may(Permission.log_read),
+        attested=db.read(attestation.latest, _reader()),
+    )
 
 
 def _page(
-    session: Session, act: Act, *, before: int | None
+    session: Session, act: Actor, *, before: int | None
 ) -> tuple[Sequence[Entry | OpenEntry], int, SignedCheckpoint | None]:
     found: Sequence[Entry | OpenEntry]
     if act.may(Permission.log_read):
@@ -83,9 +89,9 @@ def _page(
 @route(bp, "/log/entry/<int:position>/opening.json", Permission.log_read)
 def opening(position: int) -> ResponseReturnValue:
     """What an entry commits to, and the salt to check that with; for staff."""
-    found = db.read(log.opening_at, current_act(), position=_in_range(position))
+    found = db.read(log.opening_at, current_actor(), position=_in_range(position))
     if found is None:
-        raise NotFound(say("There is nothing to open this entry with: it is open, or its salt was erased."))
+        raise NotFound(msg("There is nothing to open this entry with: it is open, or its salt was erased."))
     response = Response(canonical(found), mimetype="application/json")
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.opening.json")
     return response
@@ -127,13 +133,13 @@ def proof(position: int) -> ResponseReturnValue:
     return response
 
 
-def _proof(session: Session, act: Act, *, position: int) -> str:
+def _proof(session: Session, act: Actor, *, position: int) -> str:
     signed = log.latest_checkpoint(session)
     found = log.open_entry(session, act, position=position)
     if found is None:
         raise NotFound
     if signed is None or position >= signed.size:
-        raise NotFound(say("No checkpoint covers this entry yet. Try again in an hour at the latest."))
+        raise NotFound(msg("No checkpoint covers this entry yet. Try again in an hour at the latest."))
     return log.proof_at(session, position, signed).text()
 
 
@@ -153,7 +159,7 @@ def attested(position: int) -> ResponseReturnValue:
 def _latest() -> SignedCheckpoint:
     signed = db.read(lambda session, _act: log.latest_checkpoint(session), _reader())
     if signed is None:
-        raise NotFound(say("No checkpoint has been signed yet."))
+        raise NotFound(msg("No checkpoint has been signed yet."))
     return signed
 
 
@@ -200,7 +206,7 @@ def parse_tile(path: str) -> tuple[int, int]:
     return number * TILE, int(width) if width else TILE
 
 
-def _hashes(session: Session, _act: Act, *, level: int, first: int, width: int) -> Sequence[bytes]:
+def _hashes(session: Session, _act: Actor, *, level: int, first: int, width: int) -> Sequence[bytes]:
     # Only what the latest checkpoint covers: MUST NOT serve tiles of a tree that nobody signed.
     signed = log.latest_checkpoint(session)
     height = 8 * level
@@ -214,7 +220,7 @@ def _hashes(session: Session, _act: Act, *, level: int, first: int, width: int) 
     return list(session.scalars(query))
 
 
-def _entries(session: Session, _act: Act, *, first: int, width: int) -> Sequence[bytes]:
+def _entries(session: Session, _act: Actor, *, first: int, width: int) -> Sequence[bytes]:
     signed = log.latest_checkpoint(session)
     if signed is None or first + width > signed.size:
         raise NotFound

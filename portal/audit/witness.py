@@ -26,7 +26,7 @@ from portal.audit.signed_note import (
     split_note,
     to_base64,
 )
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 
 ED25519: Final = b"\x04"
 ML_DSA_44: Final = b"\x06"
@@ -55,7 +55,7 @@ class Cosigner:
         whole = is_key_name(name) and len(key) == _KEY_BYTES.get(kind)
         if not whole or identifier != key_id(name, key, kind).hex():
             raise NoteError(
-                say(
+                msg(
                     "The key of the witness %(name)s is not one for cosignatures. Copy it again as the "
                     "witness publishes it, in the form name+key id+key.",
                     name=name,
@@ -76,9 +76,9 @@ class Cosigner:
                 try:
                     self._verify(text, seconds, signed[8:])
                 except (InvalidSignature, ValueError) as error:
-                    raise NoteError(say("The signature of %(name)s is wrong.", name=name)) from error
+                    raise NoteError(msg("The signature of %(name)s is wrong.", name=name)) from error
                 return f"— {name} {to_base64(own + signed)}\n", seconds
-        raise NoteError(say("The note is not signed by a key that is known here."))
+        raise NoteError(msg("The note is not signed by a key that is known here."))
 
     def _verify(self, text: str, seconds: int, signature: bytes) -> None:
         if self.kind == ED25519:

@@ -10,10 +10,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns.models import PARTICIPATION, Campaign, Participation, ParticipationState
-from portal.core.actor import Act
-from portal.core.i18n.messages import Sentence, say, text_in
-from portal.core.state_machine import move
-from portal.members.merge_plan import Moving
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage, msg, text_in
+from portal.core.state_machine import transition
+from portal.members.merge_plan import MergePlan
 
 _ANSWERED_NO = frozenset({ParticipationState.declined, ParticipationState.left})
 _HERE = frozenset({ParticipationState.invited, ParticipationState.joined})
@@ -24,27 +24,27 @@ def named(title: Mapping[str, str]) -> str:
     return str(text_in(title, "ja"))
 
 
-def moving(session: Session, *, twin_id: str, kept_id: str) -> Moving:
+def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
     """What becomes of the entry's part in campaigns. Of two contrary answers nobody here chooses one."""
-    refusals: list[Sentence] = []
-    moves: list[Sentence] = []
-    stays: list[Sentence] = []
+    refusals: list[LazyMessage] = []
+    moves: list[LazyMessage] = []
+    stays: list[LazyMessage] = []
     for one in _parts(session, twin_id):
         title = named(session.get_one(Campaign, one.campaign_id).title)
         own = session.get(Participation, (one.campaign_id, kept_id))
         if one.state is ParticipationState.joined and own is not None and own.state in _ANSWERED_NO:
             refusals.append(
-                say(
+                msg(
                     "In the campaign “%(title)s” one entry takes part and the other said no. "
                     "Ask the company which it is, and let the one that takes part leave, or the other join.",
                     title=title,
                 )
-            )  # fmt: skip
+            )
         elif one.state not in _HERE:
-            stays.append(say("Its answer in the campaign “%(title)s”", title=title))
+            stays.append(msg("Its answer in the campaign “%(title)s”", title=title))
         else:
-            moves.append(say("Its part in the campaign “%(title)s”", title=title))
-    return Moving(tuple(refusals), tuple(moves), tuple(stays))
+            moves.append(msg("Its part in the campaign “%(title)s”", title=title))
+    return MergePlan(tuple(refusals), tuple(moves), tuple(stays))
 
 
 def hold_all(session: Session, *, member_ids: tuple[str, ...]) -> None:
@@ -54,14 +54,16 @@ def hold_all(session: Session, *, member_ids: tuple[str, ...]) -> None:
         db.lock(session, Campaign, campaign_id)
 
 
-def move_member(session: Session, act: Act, *, twin_id: str, kept_id: str) -> None:
+def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Let the entry that stays take part where the other did; for `portal.dashboard.member_merge`, after its checks."""
     for one in _parts(session, twin_id):
         own = session.get(Participation, (one.campaign_id, kept_id))
         if one.state in _HERE:
             _take_part(session, act, one, own, kept_id)
         if one.state is ParticipationState.joined:
-            one.state = move(PARTICIPATION, one.state, ParticipationState.left, say("The participation"))
+            one.state = transition(
+                PARTICIPATION, one.state, ParticipationState.left, msg("The participation")
+            )
             one.answered_at = act.at
         elif one.state is ParticipationState.invited:
             session.delete(one)
@@ -69,24 +71,31 @@ def move_member(session: Session, act: Act, *, twin_id: str, kept_id: str) -> No
 
 
 def _take_part(
-    session: Session, act: Act, one: Participation, own: Participation | None, kept_id: str
+    session: Session, act: Actor, one: Participation, own: Participation | None, kept_id: str
 ) -> None:
     if own is None:
         session.add(
             Participation(
-                campaign_id=one.campaign_id, member_id=kept_id, state=one.state, invited_at=one.invited_at,
-                answered_at=one.answered_at, reason=one.reason,
+                campaign_id=one.campaign_id,
+                member_id=kept_id,
+                state=one.state,
+                invited_at=one.invited_at,
+                answered_at=one.answered_at,
+                reason=one.reason,
             )
-        )  # fmt: skip
+        )
     elif own.state is ParticipationState.invited and one.state is ParticipationState.joined:
-        own.state = move(PARTICIPATION, own.state, ParticipationState.joined, say("The participation"))
+        own.state = transition(PARTICIPATION, own.state, ParticipationState.joined, msg("The participation"))
         own.answered_at = one.answered_at
     else:
         return
     log.append(
-        session, act, "campaigns:participation:moved", one.campaign_id,
+        session,
+        act,
+        "campaigns:participation:moved",
+        one.campaign_id,
         {"member": kept_id, "twin": one.member_id},
-    )  # fmt: skip
+    )
 
 
 def _parts(session: Session, member_id: str) -> list[Participation]:

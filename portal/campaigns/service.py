@@ -24,13 +24,13 @@ from portal.campaigns.models import (
     StageMove,
 )
 from portal.core import normalization
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.members import service as members
 from portal.members.names import OrderRule
 from portal.notifications import outbox
@@ -47,12 +47,12 @@ __all__ = [
     "find",
     "get",
     "has_joined",
-    "hold",
     "invite_members",
     "joined_campaigns",
     "ladder",
     "leave",
     "list_for",
+    "lock_campaign",
     "may_answer",
     "move_stage",
     "participants",
@@ -62,12 +62,12 @@ __all__ = [
 
 Text = Mapping[str, str]
 
-STAGE_WORDS: dict[Stage, Sentence] = {
-    Stage.outreach: say("quiet outreach"),
-    Stage.letter: say("coalition letter"),
-    Stage.regulator: say("regulator"),
-    Stage.litigation: say("litigation"),
-    Stage.settlement: say("licensing or settlement"),
+STAGE_WORDS: dict[Stage, LazyMessage] = {
+    Stage.outreach: msg("quiet outreach"),
+    Stage.letter: msg("coalition letter"),
+    Stage.regulator: msg("regulator"),
+    Stage.litigation: msg("litigation"),
+    Stage.settlement: msg("licensing or settlement"),
 }
 
 
@@ -109,15 +109,15 @@ class Rung:
 
 def create(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     title: Text,
     addressee: Mapping[str, Any],
     summary: Text,
     order_rule: str = "gojuon",
 ) -> CampaignView:
-    """Open a campaign, at the stage of quiet outreach. Raises `Invalid`."""
-    require(act, Permission.campaign_create)
+    """Open a campaign, at the stage of quiet outreach. Raises `ValidationError`."""
+    require_permission(act, Permission.campaign_create)
     _check(title, addressee, order_rule)
     row = Campaign(
         id=new_id(),
@@ -138,7 +138,7 @@ def create(
 
 def edit(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     title: Text,
@@ -146,8 +146,8 @@ def edit(
     summary: Text,
     order_rule: str,
 ) -> CampaignView:
-    """Change title, addressee, summary or order rule. Raises `Invalid`, `NotFound`."""
-    require(act, Permission.campaign_edit)
+    """Change title, addressee, summary or order rule. Raises `ValidationError`, `NotFound`."""
+    require_permission(act, Permission.campaign_edit)
     _check(title, addressee, order_rule)
     row = db.lock(session, Campaign, campaign_id)
     row.title, row.addressee, row.summary = dict(title), dict(addressee), dict(summary)
@@ -157,15 +157,15 @@ def edit(
 
 
 def move_stage(
-    session: Session, act: Act, *, campaign_id: str, stage: Stage, reason: str = ""
+    session: Session, act: Actor, *, campaign_id: str, stage: Stage, reason: str = ""
 ) -> CampaignView:
     """Take the dispute one stage further; *reason* says what moved it.
 
     Raises `Conflict` for a step the ladder does not have.
     """
-    require(act, Permission.stage_move)
+    require_permission(act, Permission.stage_move)
     row = db.lock(session, Campaign, campaign_id)
-    before, row.stage = row.stage, move(STAGES, row.stage, stage, say("The campaign"))
+    before, row.stage = row.stage, transition(STAGES, row.stage, stage, msg("The campaign"))
     session.add(
         StageMove(campaign_id=row.id, stage=stage, reason=reason.strip(), at=act.at, moved_by=act.person_id)
     )
@@ -173,9 +173,9 @@ def move_stage(
     return _view(row)
 
 
-def ladder(session: Session, act: Act, *, campaign_id: str) -> tuple[Rung, ...]:
+def ladder(session: Session, act: Actor, *, campaign_id: str) -> tuple[Rung, ...]:
     """All stages in their order, with when and why the campaign reached them; for staff."""
-    require(act, Permission.board_read)
+    require_permission(act, Permission.board_read)
     campaign = get(session, act, campaign_id)
     moves = session.scalars(sa.select(StageMove).where(StageMove.campaign_id == campaign_id))
     reached = {one.stage: Rung(one.stage, one.at, one.reason) for one in moves}
@@ -186,9 +186,9 @@ def ladder(session: Session, act: Act, *, campaign_id: str) -> tuple[Rung, ...]:
 # --- who takes part -------------------------------------------------------------------------------
 
 
-def invite_members(session: Session, act: Act, *, campaign_id: str, member_ids: Iterable[str]) -> int:
+def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str]) -> int:
     """Ask members to take part; those already asked are left as they are. How many were newly asked."""
-    require(act, Permission.campaign_invite)
+    require_permission(act, Permission.campaign_invite)
     campaign = db.lock(session, Campaign, campaign_id)
     known = set(
         session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
@@ -196,7 +196,9 @@ def invite_members(session: Session, act: Act, *, campaign_id: str, member_ids: 
     new = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in known]
     found = {one.member_id for one in members.roll_members(session, new)}
     if missing := [one for one in new if one not in found]:
-        raise Invalid([Problem("", say("There is no such member in the registry."))] * len(missing))
+        raise ValidationError(
+            [FieldError("", msg("There is no such member in the registry."))] * len(missing)
+        )
     for member_id in new:
         session.add(
             Participation(
@@ -227,15 +229,15 @@ def invite_members(session: Session, act: Act, *, campaign_id: str, member_ids: 
 
 
 def answer(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, join: bool, reason: str = ""
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, join: bool, reason: str = ""
 ) -> Participant:
     """The member takes part, or does not. Raises `NotFound` where it was not asked."""
-    require(act, Permission.campaign_answer, member_id=member_id)
+    require_permission(act, Permission.campaign_answer, member_id=member_id)
     row = db.lock(session, Participation, (campaign_id, member_id))
     new = ParticipationState.joined if join else ParticipationState.declined
     if row.state == new:
         return _participant(row)
-    row.state = move(PARTICIPATION, row.state, new, say("Your company’s participation"))
+    row.state = transition(PARTICIPATION, row.state, new, msg("Your company’s participation"))
     row.answered_at, row.reason = act.at, (reason.strip() or None)
     log.append(
         session,
@@ -247,15 +249,17 @@ def answer(
     return _participant(row)
 
 
-def leave(session: Session, act: Act, *, campaign_id: str, member_id: str, reason: str = "") -> Participant:
+def leave(session: Session, act: Actor, *, campaign_id: str, member_id: str, reason: str = "") -> Participant:
     """The member leaves the campaign.
 
     Whether it is on an open roll is asked above this room (a sign-off act then says so, DESIGN §4);
     there the use case `portal.signoffs.service.leave_campaign` is the way in.
     """
-    require(act, Permission.campaign_leave, member_id=member_id)
+    require_permission(act, Permission.campaign_leave, member_id=member_id)
     row = db.lock(session, Participation, (campaign_id, member_id))
-    row.state = move(PARTICIPATION, row.state, ParticipationState.left, say("Your company’s participation"))
+    row.state = transition(
+        PARTICIPATION, row.state, ParticipationState.left, msg("Your company’s participation")
+    )
     row.answered_at, row.reason = act.at, (reason.strip() or None)
     log.append(session, act, "campaigns:participation:left", campaign_id, {"member": member_id})
     return _participant(row)
@@ -264,9 +268,9 @@ def leave(session: Session, act: Act, *, campaign_id: str, member_id: str, reaso
 # --- reading --------------------------------------------------------------------------------------
 
 
-def get(session: Session, act: Act, campaign_id: str) -> CampaignView:
+def get(session: Session, act: Actor, campaign_id: str) -> CampaignView:
     """A campaign, for staff and for members asked to take part; `NotFound` for everybody else."""
-    require(act, Permission.campaign_read)
+    require_permission(act, Permission.campaign_read)
     row = db.row(session, Campaign, campaign_id)
     if row is None:
         raise NotFound
@@ -277,13 +281,13 @@ def get(session: Session, act: Act, campaign_id: str) -> CampaignView:
     return _view(row)
 
 
-def list_for(session: Session, act: Act) -> tuple[CampaignView, ...]:
+def list_for(session: Session, act: Actor) -> tuple[CampaignView, ...]:
     """The campaigns the act's seat may see, the newest first."""
-    require(act, Permission.campaign_read)
+    require_permission(act, Permission.campaign_read)
     return tuple(_view(row) for row in session.scalars(_visible(act)))
 
 
-def _visible(act: Act) -> sa.Select[Campaign]:
+def _visible(act: Actor) -> sa.Select[Campaign]:
     query = sa.select(Campaign).order_by(Campaign.created_at.desc())
     if act.is_staff:
         return query
@@ -293,12 +297,12 @@ def _visible(act: Act) -> sa.Select[Campaign]:
     )
 
 
-def find(session: Session, act: Act, *, words: normalization.Words) -> tuple[tuple[CampaignView, str], ...]:
+def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[tuple[CampaignView, str], ...]:
     """The campaigns the act's seat may see whose title or addressee has *words*, newest first.
 
     Each with what is kept to find it by. No words: all of them.
     """
-    require(act, Permission.campaign_read)
+    require_permission(act, Permission.campaign_read)
     query = _visible(act).where(db.holds(Campaign.search_key, words))
     return tuple((_view(row), row.search_key) for row in session.scalars(query))
 
@@ -311,7 +315,7 @@ def joined_campaigns(session: Session, member_id: str) -> frozenset[str]:
     return frozenset(session.scalars(query))
 
 
-@db.once
+@db.cached_query
 def participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
     """Everybody asked, in the order asked. Access is the caller's: members may not see each other."""
     return tuple(_participant(row) for row in _participants(session, campaign_id))
@@ -325,13 +329,13 @@ def _asked(campaign_id: str) -> sa.Select[Participation]:
 _participants: Final = db.prepared(_asked)
 
 
-@db.once
+@db.cached_query
 def some_participants(session: Session, campaign_id: str, first: int, most: int) -> tuple[Participant, ...]:
     """At *most* so many of `participants`, from the place *first* (from 0) on."""
     return tuple(_participant(row) for row in session.scalars(_asked(campaign_id).offset(first).limit(most)))
 
 
-@db.once
+@db.cached_query
 def count_participants(session: Session, campaign_id: str) -> int:
     """How many members were asked. Access is the caller's."""
     return session.scalar(sa.select(sa.func.count()).where(Participation.campaign_id == campaign_id)) or 0
@@ -360,7 +364,7 @@ def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
     """Stop unless the member takes part. Raises `NotFound` (not asked) or `Conflict` (asked only)."""
     if participation(session, campaign_id, member_id).state is not ParticipationState.joined:
         raise Conflict(
-            say("Your company has not joined this campaign. Join it first, on the campaign’s page.")
+            msg("Your company has not joined this campaign. Join it first, on the campaign’s page.")
         )
 
 
@@ -389,13 +393,13 @@ def counts(session: Session, campaign_ids: Iterable[str]) -> dict[str, Counter[s
 def _check(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
     problems = []
     if not any(text.strip() for text in title.values()):
-        problems.append(Problem("title_en", say("Give the campaign a title.")))
+        problems.append(FieldError("title_en", msg("Give the campaign a title.")))
     if not any(text.strip() for text in addressee.get("names", {}).values()):
-        problems.append(Problem("addressee_en", say("Give the addressee’s name.")))
+        problems.append(FieldError("addressee_en", msg("Give the addressee’s name.")))
     if order_rule not in set(OrderRule):
-        problems.append(Problem("order_rule", say("There is no such order rule.")))
+        problems.append(FieldError("order_rule", msg("There is no such order rule.")))
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
 
 
 def _search_key(title: Text, addressee: Mapping[str, Any]) -> str:
@@ -416,11 +420,11 @@ def _participant(row: Participation) -> Participant:
     return Participant(row.member_id, row.state, row.invited_at, row.answered_at, row.reason)
 
 
-def may_answer(act: Act) -> bool:
+def may_answer(act: Actor) -> bool:
     """Whether the seat may say yes or no for its member."""
     return bool(act.roles & {Role.manager, Role.signatory})
 
 
-def hold(session: Session, campaign_id: str) -> None:
+def lock_campaign(session: Session, campaign_id: str) -> None:
     """Lock the campaign until the transaction ends, so that what is numbered within it is numbered once."""
     db.lock(session, Campaign, campaign_id)

@@ -20,18 +20,18 @@ from portal.campaigns.forms import (
 )
 from portal.campaigns.models import STAGES, ParticipationState, Stage
 from portal.campaigns.service import STAGE_WORDS
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import names as member_names
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.components import tables
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.jinja.filters import in_language
 from portal.web.parameters import whole_number
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("campaigns", __name__)
 
@@ -43,23 +43,23 @@ _PAGE = 50
 def campaign_title(campaign_id: str) -> Mapping[str, str]:
     """For the head of every page of a campaign: what it is called."""
     try:
-        return db.read(service.get, current_act(), campaign_id).title
+        return db.read(service.get, current_actor(), campaign_id).title
     except NotFound:  # somebody may read a letter, and not the campaign any more
         return {}
 
 
-PARTICIPATION_WORDS: dict[ParticipationState, tuple[Sentence, str]] = {
-    ParticipationState.invited: (say("asked"), "wait"),
-    ParticipationState.joined: (say("takes part"), "good"),
-    ParticipationState.declined: (say("does not take part"), "bad"),
-    ParticipationState.left: (say("has left"), "plain"),
+PARTICIPATION_WORDS: dict[ParticipationState, tuple[LazyMessage, str]] = {
+    ParticipationState.invited: (msg("asked"), "wait"),
+    ParticipationState.joined: (msg("takes part"), "good"),
+    ParticipationState.declined: (msg("does not take part"), "bad"),
+    ParticipationState.left: (msg("has left"), "plain"),
 }
 
 
 @route(bp, "/campaigns", Permission.campaign_read)
 def index() -> ResponseReturnValue:
     """All campaigns the seat may see."""
-    act = current_act()
+    act = current_actor()
     campaigns = db.read(service.list_for, act)
     counts = db.read(lambda s, _a: service.counts(s, [one.id for one in campaigns]), act)
     return render_template("campaigns/index.html", campaigns=campaigns, counts=counts, stages=STAGE_WORDS)
@@ -69,15 +69,15 @@ def index() -> ResponseReturnValue:
 def new() -> ResponseReturnValue:
     """Set up a campaign."""
     form = CampaignForm()
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            campaign = db.run(service.create, current_act(), **form.values())
-        except Invalid as error:
+            campaign = db.run(service.create, current_actor(), **form.values())
+        except ValidationError as error:
             problems = error.problems
         else:
-            return done(
-                say("The campaign is set up. Now ask members to take part."),
+            return flash_and_redirect(
+                msg("The campaign is set up. Now ask members to take part."),
                 "campaigns.invite",
                 campaign_id=campaign.id,
             )
@@ -89,16 +89,18 @@ def new() -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/edit", Permission.campaign_edit, methods=("GET", "POST"))
 def edit(campaign_id: str) -> ResponseReturnValue:
     """Change title, addressee, order."""
-    campaign = db.read(service.get, current_act(), campaign_id)
+    campaign = db.read(service.get, current_actor(), campaign_id)
     form = CampaignForm(data=_as_form(campaign))
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            db.run(service.edit, current_act(), campaign_id=campaign_id, **form.values())
-        except Invalid as error:
+            db.run(service.edit, current_actor(), campaign_id=campaign_id, **form.values())
+        except ValidationError as error:
             problems = error.problems
         else:
-            return done(say("The campaign is changed."), "campaigns.show", campaign_id=campaign_id)
+            return flash_and_redirect(
+                msg("The campaign is changed."), "campaigns.show", campaign_id=campaign_id
+            )
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=problems)
     return page, _status(form, problems)
 
@@ -106,7 +108,7 @@ def edit(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>", Permission.campaign_read)
 def show(campaign_id: str) -> ResponseReturnValue:
     """A campaign: addressee, stage; for staff the participants, for a member its own part."""
-    act = current_act()
+    act = current_actor()
     campaign = db.read(service.get, act, campaign_id)
     own = db.read(
         lambda s, a: service.participation(s, campaign_id, a.member_id) if a.member_id else None, act
@@ -141,7 +143,7 @@ def ladder(campaign_id: str) -> ResponseReturnValue:
 
 
 def _ladder_page(campaign_id: str, form: StageForm) -> str:
-    act = current_act()
+    act = current_actor()
     campaign = db.read(service.get, act, campaign_id)
     after = [one for one in Stage if one in STAGES[campaign.stage]]
     form.stage.choices = [(one.value, STAGE_WORDS[one].render(act.language)) for one in after]
@@ -159,14 +161,14 @@ def stage(campaign_id: str) -> ResponseReturnValue:
     if not form.validate_on_submit():
         return _ladder_page(campaign_id, form), 422
     chosen, reason = Stage(form.stage.data), form.reason.data or ""
-    db.run(service.move_stage, current_act(), campaign_id=campaign_id, stage=chosen, reason=reason)
-    return done(say("The campaign has moved on."), "campaigns.ladder", campaign_id=campaign_id)
+    db.run(service.move_stage, current_actor(), campaign_id=campaign_id, stage=chosen, reason=reason)
+    return flash_and_redirect(msg("The campaign has moved on."), "campaigns.ladder", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/invite", Permission.campaign_invite, methods=("GET", "POST"))
 def invite(campaign_id: str) -> ResponseReturnValue:
     """Ask members of the registry to take part."""
-    act = current_act()
+    act = current_actor()
     campaign = db.read(service.get, act, campaign_id)
     asked = {one.member_id for one in db.read(lambda s, _a: service.participants(s, campaign_id), act)}
     candidates = [
@@ -178,8 +180,8 @@ def invite(campaign_id: str) -> ResponseReturnValue:
         form.members.data = [one.id for one in candidates]
     if form.validate_on_submit():
         number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
-        return done(
-            say("%(n)s members are asked to take part.", n=number), "campaigns.show", campaign_id=campaign_id
+        return flash_and_redirect(
+            msg("%(n)s members are asked to take part.", n=number), "campaigns.show", campaign_id=campaign_id
         )
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
     return page, _status(form, ())
@@ -188,7 +190,7 @@ def invite(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/ask", Permission.campaign_invite, methods=("GET", "POST"))
 def ask() -> ResponseReturnValue:
     """Ask members that were chosen in the registry to take part in a campaign that is chosen here."""
-    act = current_act()
+    act = current_actor()
     ids = request.values.getlist("member")[:_MOST_ASKED]
     chosen = db.read(lambda s, _a: members.members(s, ids), act)
     form = AskForm()
@@ -196,10 +198,10 @@ def ask() -> ResponseReturnValue:
     if chosen and form.validate_on_submit():
         here = form.campaign.data
         number = db.run(service.invite_members, act, campaign_id=here, member_ids=list(chosen))
-        sentence = say_n(
+        sentence = msg_plural(
             "%(n)s member is asked to take part.", "%(n)s members are asked to take part.", number
         )
-        return done(sentence, "campaigns.show", campaign_id=here)
+        return flash_and_redirect(sentence, "campaigns.show", campaign_id=here)
     names = [one.names for one in member_names.ordered(chosen.values(), member_names.OrderRule.gojuon)]
     page = render_template("campaigns/ask.html", form=form, chosen=chosen, names=names)
     return page, _status(form, ())
@@ -208,10 +210,10 @@ def ask() -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/answer", Permission.campaign_answer, methods=("POST",))
 def answer(campaign_id: str) -> ResponseReturnValue:
     """The acting member joins or declines."""
-    form, act = AnswerForm(), current_act()
+    form, act = AnswerForm(), current_actor()
     join = request.form.get("answer") == "join"
     if not form.validate():
-        raise Invalid([], say("The reason is too long; 2,000 characters at most."))
+        raise ValidationError([], msg("The reason is too long; 2,000 characters at most."))
     db.run(
         service.answer,
         act,
@@ -220,8 +222,8 @@ def answer(campaign_id: str) -> ResponseReturnValue:
         join=join,
         reason=form.reason.data or "",
     )
-    sentence = say("Your company takes part.") if join else say("Your company does not take part.")
-    return done(sentence, "desk.campaign", campaign_id=campaign_id)
+    sentence = msg("Your company takes part.") if join else msg("Your company does not take part.")
+    return flash_and_redirect(sentence, "desk.campaign", campaign_id=campaign_id)
 
 
 def _status(form: Form, problems: tuple[Any, ...]) -> int:

@@ -18,14 +18,14 @@ from urllib.parse import quote
 import click
 
 from portal.cli.base import exit_with_error, get_terminal_language, group
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 
 if TYPE_CHECKING:
     from portal.api.client import Client
     from portal.api.rest.operations import Operation
-    from portal.api.rest.schemas import Given
+    from portal.api.rest.schemas import RequestModel
 
 # One item is one line, and nothing that a member typed steers a terminal.
 _ESCAPES: Final = {code: repr(chr(code))[1:-1] for code in (*range(0x20), *range(0x7F, 0xA0), ord("\\"))}
@@ -48,10 +48,13 @@ class _Commands(click.Group):
             return None
         summary = operation.summary.render(get_terminal_language())
         return click.Command(
-            cmd_name, callback=partial(_run, operation), params=list(_parameters(operation)),
-            short_help=summary, help=f"{summary}\n\n{operation.function.__doc__}",
+            cmd_name,
+            callback=partial(_run, operation),
+            params=list(_parameters(operation)),
+            short_help=summary,
+            help=f"{summary}\n\n{operation.function.__doc__}",
             epilog=_FIELDS + ", ".join(operation.body.model_fields) if operation.body else None,
-        )  # fmt: skip
+        )
 
 
 api = _Commands(
@@ -97,7 +100,7 @@ def _run(operation: Operation, **given: Any) -> None:
     except Declined as error:
         click.echo(str(error), err=True)
         sys.exit(1)
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)
 
 
@@ -120,7 +123,7 @@ def _ask(client: Client, operation: Operation, path: str, given: Mapping[str, An
     return answer.json() if operation.answer else answer.body
 
 
-def _put(body: dict[str, Any], shape: type[Given], field: str) -> None:
+def _put(body: dict[str, Any], shape: type[RequestModel], field: str) -> None:
     try:
         name, text = field.split("=", 1)
         *outer, last = name.removesuffix(":").split(".")
@@ -128,14 +131,14 @@ def _put(body: dict[str, Any], shape: type[Given], field: str) -> None:
             body = body.setdefault(part, {})
         body[last] = _value(shape, name, text)
     except (ValueError, TypeError, AttributeError, OSError) as error:
-        said = say(
+        said = msg(
             "“%(field)s” cannot be read. Write name=text, name:=JSON, or name=@file of a file that is there.",
             field=field,
         )
-        raise Refused(said) from error
+        raise PortalError(said) from error
 
 
-def _value(shape: type[Given], name: str, text: str) -> Any:
+def _value(shape: type[RequestModel], name: str, text: str) -> Any:
     from portal.api.rest.schemas import Upload
 
     if text.startswith("@"):
@@ -154,7 +157,7 @@ def _chosen(operation: Operation, columns: str | None) -> Sequence[str]:
         return ()
     known = list(tabular.columns(operation.item, ()))
     if not set(columns.split(",")) <= {*known, *operation.item.model_fields}:
-        raise Refused(say("Choose among these columns: %(columns)s", columns=",".join(known)))
+        raise PortalError(msg("Choose among these columns: %(columns)s", columns=",".join(known)))
     return columns.split(",")
 
 

@@ -9,7 +9,7 @@ from typing import Final
 import click
 
 from portal.cli.base import group, print_error
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.db import Base
 
 EVIDENCE: Final = (
@@ -66,7 +66,7 @@ def auditor_role(role: str) -> None:
     """
     if not re.fullmatch(r"[a-z_][a-z0-9_]{0,62}", role):
         print_error(
-            say("A role’s name has small Latin letters, digits and _ only, and begins with no digit.")
+            msg("A role’s name has small Latin letters, digits and _ only, and begins with no digit.")
         )
         raise SystemExit(2)
     click.echo("BEGIN;")

@@ -17,9 +17,9 @@ from portal.cli.base import (
     require_database,
     require_readable,
 )
-from portal.core.actor import system_act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import system_actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 
 
 @group.command("backup")
@@ -41,16 +41,18 @@ def backup(file: Path, keys: Path | None) -> None:
     require_database()
     try:
         done = write(
-            file, system_act(datetime.now(UTC)), house=current_app.extensions["rensho-house"],
+            file,
+            system_actor(datetime.now(UTC)),
+            house=current_app.extensions["rensho-house"],
             passphrase=_passphrase(keys),
-        )  # fmt: skip
-    except Refused as error:
+        )
+    except PortalError as error:
         exit_with_error(error)
     except OSError as error:
         _out(file, error)
         return
     print_message(
-        say(
+        msg(
             "%(file)s holds %(entries)s entries of the log, %(rows)s rows and %(files)s files.",
             file=file,
             entries=done.entries,
@@ -59,7 +61,7 @@ def backup(file: Path, keys: Path | None) -> None:
         )
     )
     if keys is None:
-        print_message(say("The keys are not in it: keep a copy of the folder keys in a safe place."))
+        print_message(msg("The keys are not in it: keep a copy of the folder keys in a safe place."))
     _tell_missing(done.missing)
     sys.exit(1 if done.missing else 0)
 
@@ -90,21 +92,24 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     newest = checkpoint.read_text(encoding="utf-8") if checkpoint else None
     try:
         done = put_back(
-            file, system_act(datetime.now(UTC)), house=current_app.extensions["rensho-house"],
-            passphrase=_passphrase(keys), newest=newest,
-        )  # fmt: skip
+            file,
+            system_actor(datetime.now(UTC)),
+            house=current_app.extensions["rensho-house"],
+            passphrase=_passphrase(keys),
+            newest=newest,
+        )
     except Unsound as error:
         print_error(error.sentence)
         for problem in error.problems:
             print_error(problem)
         sys.exit(1)
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)
     except OSError as error:
         _out(file, error)
         return
     print_message(
-        say(
+        msg(
             "Everything is as it was on %(at)s: %(letters)s letters and %(files)s files. The log has "
             "%(entries)s entries, as it had then.",
             at=f"{done.made_at:%Y-%m-%d %H:%M} UTC",
@@ -115,20 +120,20 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     )
     if newest is None:
         print_message(
-            say(
+            msg(
                 "If the old portal has signed its log since then, this one must not go on with it: compare "
                 "it with the newest checkpoint that anybody has (--checkpoint) before you start it."
             )
         )
     if not done.may_sweep:
         print_message(
-            say(
+            msg(
                 "There were files already, maybe of another portal that is running, so this one clears none "
                 "away. Once it is the only one, remove the file “owner” from the folders files and passing."
             )
         )
     print_message(
-        say("You can start the portal now. Mail that had not gone out yet when the backup was made is sent.")
+        msg("You can start the portal now. Mail that had not gone out yet when the backup was made is sent.")
     )
     _tell_missing(done.missing)
 
@@ -140,9 +145,9 @@ def _passphrase(path: Path | None) -> str | None:
 
 def _tell_missing(digests: tuple[str, ...]) -> None:
     for digest in digests:
-        print_error(say("Missing or damaged when the backup was made: %(digest)s", digest=digest))
+        print_error(msg("Missing or damaged when the backup was made: %(digest)s", digest=digest))
 
 
 def _out(file: Path, error: OSError) -> None:
-    print_error(say("%(file)s: %(reason)s", file=file, reason=error.strerror or error))
+    print_error(msg("%(file)s: %(reason)s", file=file, reason=error.strerror or error))
     sys.exit(1)

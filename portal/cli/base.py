@@ -12,21 +12,21 @@ from flask import current_app, has_app_context
 from flask.cli import AppGroup, ScriptInfo
 
 from portal.config import Settings
-from portal.core.errors import Invalid, Refused
-from portal.core.i18n.messages import SOURCE, Sentence, fitting, say
+from portal.core.errors import PortalError, ValidationError
+from portal.core.i18n.messages import SOURCE, LazyMessage, fitting, msg
 
 if TYPE_CHECKING:
-    from portal.letters.installation import House
+    from portal.letters.installation import Installation
 
 group = AppGroup("portal", help="Run the Rensho portal, rehearse a campaign, or verify a letter.")
 
 
-def load_installation() -> House:
+def load_installation() -> Installation:
     """Return the installation's keys and stores, loading the application if the command has not yet."""
     if not has_app_context():
         context = click.get_current_context()
         context.with_resource(context.ensure_object(ScriptInfo).load_app().app_context())
-    installation: House = current_app.extensions["rensho-house"]
+    installation: Installation = current_app.extensions["rensho-house"]
     return installation
 
 
@@ -42,12 +42,12 @@ def get_terminal_language() -> str:
     return fitting(locale.partition(".")[0].partition("@")[0]) or SOURCE
 
 
-def print_message(message: Sentence) -> None:
+def print_message(message: LazyMessage) -> None:
     """Print *message* to standard output in the terminal's language."""
     click.echo(message.render(get_terminal_language()))
 
 
-def print_error(message: Sentence) -> None:
+def print_error(message: LazyMessage) -> None:
     """Print *message* to standard error in the terminal's language."""
     click.echo(message.render(get_terminal_language()), err=True)
 
@@ -56,20 +56,20 @@ def print_storage_locations() -> None:
     """Print the data folder and database in use, so that running against the wrong ones is noticed."""
     from portal import db
 
-    print_message(say("Data folder: %(path)s", path=get_settings().data_dir))
-    print_message(say("Database: %(location)s", location=db.current().location))
+    print_message(msg("Data folder: %(path)s", path=get_settings().data_dir))
+    print_message(msg("Database: %(location)s", location=db.current().location))
 
 
-def refuse_to_start(sentence: Sentence) -> NoReturn:
+def refuse_to_start(sentence: LazyMessage) -> NoReturn:
     """Print *sentence* and exit with status 3. On any other status gunicorn restarts the worker."""
     print_error(sentence)
     sys.exit(3)
 
 
-def exit_with_error(error: Refused) -> NoReturn:
+def exit_with_error(error: PortalError) -> NoReturn:
     """Print *error* with each of its problems and exit with status 1."""
     print_error(error.sentence)
-    if isinstance(error, Invalid):
+    if isinstance(error, ValidationError):
         for problem in error.problems:
             click.echo(f"  {problem.where}: {problem.sentence.render(get_terminal_language())}", err=True)
     sys.exit(1)
@@ -81,7 +81,7 @@ def require_database() -> None:
 
     if not db.is_at_head(db.current()):
         print_error(
-            say(
+            msg(
                 "The database is not set up, or needs upgrading. Run `rensho init` first. "
                 "To verify a letter without a database, use --offline."
             )
@@ -93,8 +93,8 @@ def require_readable(*paths: Path | None) -> None:
     """Exit with status 2 unless each given path is a readable file."""
     for path in filter(None, paths):
         if not path.is_file():
-            print_error(say("There is no file %(path)s.", path=path))
+            print_error(msg("There is no file %(path)s.", path=path))
             sys.exit(2)
         if not os.access(path, os.R_OK):
-            print_error(say("You may not read the file %(path)s.", path=path))
+            print_error(msg("You may not read the file %(path)s.", path=path))
             sys.exit(2)

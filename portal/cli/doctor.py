@@ -17,9 +17,9 @@ from portal.cli.base import (
     print_storage_locations,
     require_database,
 )
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.extras import READINGS
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 @group.command("doctor")
@@ -31,7 +31,7 @@ def doctor() -> None:
     """
     print_storage_locations()
     require_database()
-    language, act = get_terminal_language(), system_act(datetime.now(UTC))
+    language, act = get_terminal_language(), system_actor(datetime.now(UTC))
     # Two checks detect a log that is behind its last checkpoint; report it once.
     results: dict[str, bool] = {}
     for is_ok, message in _run_checks(act):
@@ -40,14 +40,14 @@ def doctor() -> None:
             click.echo(line)
         results[line] = is_ok
     for warning in _find_warnings(act):
-        print_message(say("Warning: %(message)s", message=warning))
+        print_message(msg("Warning: %(message)s", message=warning))
     missing = [name for name in ("pdftotext", "pdfsig", "qpdf") if shutil.which(name) is None]
     if missing:
-        print_message(say("    (useful and not here: %(programs)s)", programs=", ".join(missing)))
+        print_message(msg("    (useful and not here: %(programs)s)", programs=", ".join(missing)))
     sys.exit(0 if all(results.values()) else 1)
 
 
-def _run_checks(act: Act) -> Iterator[tuple[bool, Sentence]]:
+def _run_checks(act: Actor) -> Iterator[tuple[bool, LazyMessage]]:
     """Yield ``(is_ok, message)`` as each check finishes; reading all files may take hours."""
     from portal import db
     from portal.letters.verification import service as verification
@@ -62,7 +62,7 @@ def _run_checks(act: Act) -> Iterator[tuple[bool, Sentence]]:
     )
 
 
-def _find_warnings(act: Act) -> Iterator[Sentence]:
+def _find_warnings(act: Actor) -> Iterator[LazyMessage]:
     """Yield what the operator should know, but that does not change the exit status."""
     from portal.rehearsal.demo import check_demo_accounts
 

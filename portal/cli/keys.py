@@ -21,16 +21,16 @@ from portal.audit import attestation, keys, log
 from portal.audit.signed_note import NoteError
 from portal.cli.base import get_settings, group, print_error, print_message, require_database
 from portal.config import SECRET_BEFORE
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.encryption import Secrets, box
-from portal.core.i18n.messages import say, say_n
+from portal.core.i18n.messages import msg, msg_plural
 from portal.db import Base
 
 KEPT: Final = {"totp": "totp", "oidc_provider": "oidc", "webhook_endpoint": "webhooks", "message": "outbox"}
 """Tables whose column ``secret`` is encrypted, and for which purpose (`portal.core.encryption`)."""
 
 
-def renew(session: Session, act: Act, *, secrets: Secrets) -> tuple[int, int]:
+def renew(session: Session, act: Actor, *, secrets: Secrets) -> tuple[int, int]:
     """Encrypt all that is kept under the secret of today; how many values are, and how many nobody can read.
 
     May be repeated.
@@ -67,33 +67,33 @@ def change_secret() -> None:
     now, before = folder / "secret", folder / SECRET_BEFORE
     if "RENSHO_SECRET_KEY" in os.environ:
         print_error(
-            say(
+            msg(
                 "The secret is in the settings. Put the old one into RENSHO_SECRET_KEY_ALSO, a new one into "
                 "RENSHO_SECRET_KEY, and start all processes anew."
             )
         )
         sys.exit(2)
     if before.exists():
-        print_error(say("The secret before this one is still good too. Remove %(file)s first.", file=before))
+        print_error(msg("The secret before this one is still good too. Remove %(file)s first.", file=before))
         sys.exit(1)
     keys.write_whole(before, now.read_bytes(), 0o600, replace=True)
     keys.write_whole(now, os.urandom(32).hex().encode(), 0o600, replace=True)
-    print_message(say("There is a new secret. Start the portal, then run: rensho secret renew"))
+    print_message(msg("There is a new secret. Start the portal, then run: rensho secret renew"))
 
 
 @secret_.command("renew")
 def renew_secret() -> None:
     """Encrypt second factors, client secrets and the like anew, so that the old secret may go."""
     require_database()
-    done, lost = db.run(renew, system_act(datetime.now(UTC)), secrets=get_settings().secrets)
+    done, lost = db.run(renew, system_actor(datetime.now(UTC)), secrets=get_settings().secrets)
     print_message(
-        say_n(
+        msg_plural(
             "%(n)s value is under the secret of today.", "%(n)s values are under the secret of today.", done
         )
     )
     if lost:
         print_error(
-            say_n(
+            msg_plural(
                 "%(n)s value is under a secret that is not known here, and was left alone.",
                 "%(n)s values are under a secret that is not known here, and were left alone.",
                 lost,
@@ -101,7 +101,7 @@ def renew_secret() -> None:
         )
         sys.exit(1)
     print_message(
-        say("Twelve hours after the last process was started anew, nothing needs the old secret any more.")
+        msg("Twelve hours after the last process was started anew, nothing needs the old secret any more.")
     )
 
 
@@ -121,9 +121,9 @@ def change_log_key() -> None:
         print_error(error.sentence)
         sys.exit(1)
     told = {"vkey": made.vkey, "before": made.earlier[-1].vkey}
-    db.run(log.append, system_act(datetime.now(UTC)), log.KEY_CHANGED, made.verifier.key_id.hex(), told)
-    print_message(say("The log’s key is now %(key)s. Start all processes anew.", key=made.vkey))
-    print_message(say("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
+    db.run(log.append, system_actor(datetime.now(UTC)), log.KEY_CHANGED, made.verifier.key_id.hex(), told)
+    print_message(msg("The log’s key is now %(key)s. Start all processes anew.", key=made.vkey))
+    print_message(msg("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
 
 
 @group.command("attest")
@@ -133,14 +133,14 @@ def attest() -> None:
     Contacts the configured witnesses and timestamp authorities.
     """
     require_database()
-    house, act = current_app.extensions["rensho-house"], system_act(datetime.now(UTC))
+    house, act = current_app.extensions["rensho-house"], system_actor(datetime.now(UTC))
     if not house.attesters:
-        print_error(say("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
+        print_error(msg("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
         sys.exit(2)
     db.run(log.sign_checkpoint, act, key=house.log_key)
     failed = [(name, why) for name, why in attestation.attest(act, house.attesters, at_once=True) if why]
     for one in db.read(attestation.latest, act):
-        print_message(say("Entries attested by %(name)s: %(size)s", name=one.name, size=one.size))
+        print_message(msg("Entries attested by %(name)s: %(size)s", name=one.name, size=one.size))
     for name, why in failed:
-        print_error(say("%(name)s has not attested the log. %(reason)s", name=name, reason=why))
+        print_error(msg("%(name)s has not attested the log. %(reason)s", name=name, reason=why))
     sys.exit(1 if failed else 0)

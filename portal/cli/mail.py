@@ -8,9 +8,9 @@ from typing import BinaryIO
 import click
 
 from portal.cli.base import exit_with_error, group, print_message, require_database
-from portal.core.actor import system_act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import system_actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 
 
 @group.command("bounces")
@@ -25,11 +25,11 @@ def bounces(file: BinaryIO) -> None:
 
     require_database()
     try:
-        counts = take_bounces(system_act(datetime.now(UTC)), file.read(MAX_BYTES + 1))
-    except Refused as error:
+        counts = take_bounces(system_actor(datetime.now(UTC)), file.read(MAX_BYTES + 1))
+    except PortalError as error:
         exit_with_error(error)
     print_message(
-        say(
+        msg(
             "Reports of failure: %(reports)s; marked now: %(marked)s, before: %(known)s, "
             "of no message of this portal: %(unknown)s.",
             **vars(counts),

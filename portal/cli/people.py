@@ -9,9 +9,9 @@ from typing import Any
 import click
 
 from portal.cli.base import exit_with_error, group, print_message, require_database
-from portal.core.actor import system_act
-from portal.core.errors import NotFound, Refused
-from portal.core.i18n.messages import say, say_n
+from portal.core.actor import system_actor
+from portal.core.errors import NotFound, PortalError
+from portal.core.i18n.messages import msg, msg_plural
 
 
 @group.group("sessions")
@@ -26,7 +26,7 @@ def sessions_end(email: str) -> None:
     from portal.members import service as members
 
     count = _run_for_person(email, members.end_sessions)
-    print_message(say_n("%(n)s browser is signed out.", "%(n)s browsers are signed out.", count))
+    print_message(msg_plural("%(n)s browser is signed out.", "%(n)s browsers are signed out.", count))
 
 
 @group.group("person")
@@ -44,7 +44,7 @@ def person_disable(email: str) -> None:
     from portal.members import service as members
 
     _run_for_person(email, members.disable_person)
-    print_message(say("The account of %(email)s is disabled.", email=email))
+    print_message(msg("The account of %(email)s is disabled.", email=email))
 
 
 @person.command("enable")
@@ -54,7 +54,7 @@ def person_enable(email: str) -> None:
     from portal.members import service as members
 
     _run_for_person(email, members.enable_person)
-    print_message(say("The account of %(email)s is enabled again.", email=email))
+    print_message(msg("The account of %(email)s is enabled again.", email=email))
 
 
 @person.command("forget-factors")
@@ -67,7 +67,7 @@ def person_forget_factors(email: str) -> None:
     from portal.members import service as members
 
     _run_for_person(email, members.forget_factors)
-    print_message(say("The second factors of %(email)s are taken away.", email=email))
+    print_message(msg("The second factors of %(email)s are taken away.", email=email))
 
 
 def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
@@ -76,11 +76,11 @@ def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
     from portal.identity import service as identity
 
     require_database()
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     try:
         user = db.read(lambda session, _act: identity.find_person(session, email), act)
         if user is None:
-            raise NotFound(say("Nobody has an account with the address %(email)s.", email=email))
+            raise NotFound(msg("Nobody has an account with the address %(email)s.", email=email))
         return db.run(use_case, act, person_id=user.id)
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)

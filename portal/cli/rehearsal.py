@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from portal.cli.base import exit_with_error, get_terminal_language, group
-from portal.core.errors import Refused
+from portal.core.errors import PortalError
 
 
 @group.command("rehearse", with_appcontext=False)
@@ -54,6 +54,6 @@ def rehearse(
             make_worker=make_worker,
             language=get_terminal_language(),
         )
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)
     sys.exit(0 if is_genuine else 1)

@@ -30,9 +30,9 @@ from portal.cli.base import (
     require_database,
 )
 from portal.config import ROOT, Settings
-from portal.core.actor import system_act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import system_actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 
 
 @group.command("worker")
@@ -50,9 +50,9 @@ def worker(once: bool, again: bool, drop: bool) -> None:
 
     require_database()
     if again:
-        db.run(queue.try_again, system_act(datetime.now(UTC)))
+        db.run(queue.try_again, system_actor(datetime.now(UTC)))
     if drop:
-        db.run(failed_jobs.drop, system_act(datetime.now(UTC)))
+        db.run(failed_jobs.drop, system_actor(datetime.now(UTC)))
     if once:
         current_app.extensions["rensho-worker"]().drain()
         return
@@ -90,7 +90,7 @@ def up(workers: int) -> None:
 
         try:
             lines = demo.ensure(datetime.now(UTC), load_installation(), language=get_terminal_language())
-        except Refused as error:
+        except PortalError as error:
             exit_with_error(error)
     stop = threading.Event()
     threads = _workers(stop)
@@ -100,14 +100,14 @@ def up(workers: int) -> None:
         _wait_for(port, web)
         for thread in threads:
             thread.start()  # not before: without the web, nothing is sent, sealed or signed either
-        at = say("Rensho is at %(address)s (stop with Ctrl-C)", address=settings.base_url)
+        at = msg("Rensho is at %(address)s (stop with Ctrl-C)", address=settings.base_url)
         click.echo("\n  ".join(("", at.render(get_terminal_language()), "", *lines)))
         web.join()
         sys.exit(web.exitcode)
     except KeyboardInterrupt:
         with suppress(OSError):  # the terminal may be gone
             click.echo()
-            print_message(say("Stopping …"))
+            print_message(msg("Stopping …"))
     finally:
         stop.set()
         _end(web)
@@ -166,7 +166,7 @@ def _require_free(port: int) -> None:
             probe.bind(("127.0.0.1", port))
         except OSError as error:
             print_error(
-                say(
+                msg(
                     "Port %(port)s of this machine cannot be used (%(reason)s); perhaps the portal runs "
                     "already. Stop it, or choose another port by setting PORT=%(next)s",
                     port=port,
@@ -231,7 +231,7 @@ def _wait_for(port: int, web: BaseProcess) -> None:
 
     for _ in range(600):
         if not web.is_alive():
-            print_error(say("The web server did not start; what it wrote above says why."))
+            print_error(msg("The web server did not start; what it wrote above says why."))
             sys.exit(1)
         try:
             with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=2):

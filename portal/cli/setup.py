@@ -7,9 +7,9 @@ from datetime import UTC, datetime
 import click
 
 from portal.cli.base import exit_with_error, get_settings, group, print_message, print_storage_locations
-from portal.core.actor import system_act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import system_actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 
 
 @group.command("init")
@@ -25,14 +25,14 @@ def init_(admin: str | None, name: str) -> None:
 
     print_storage_locations()
     db.migrate(db.current())
-    print_message(say("The database is at the newest migration."))
+    print_message(msg("The database is at the newest migration."))
     if not admin:
         return
     try:
         token = db.run(
-            members.create_first_administrator, system_act(datetime.now(UTC)), email=admin, name=name
+            members.create_first_administrator, system_actor(datetime.now(UTC)), email=admin, name=name
         )
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)
     url = f"{get_settings().base_url}/invitation/{token}"
-    print_message(say("%(email)s sets a password at %(address)s", email=admin, address=url))
+    print_message(msg("%(email)s sets a password at %(address)s", email=admin, address=url))

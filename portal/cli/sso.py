@@ -11,9 +11,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.cli.base import exit_with_error, get_settings, group, print_error, print_message, require_database
-from portal.core.actor import Act, system_act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, system_actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 
 if TYPE_CHECKING:
     from portal.identity import service as identity
@@ -24,8 +24,8 @@ def oidc() -> None:
     """Manage single sign-on providers."""
 
 
-def _act() -> Act:
-    return system_act(datetime.now(UTC))
+def _act() -> Actor:
+    return system_actor(datetime.now(UTC))
 
 
 def _setup() -> identity.Setup:
@@ -42,7 +42,7 @@ def list_() -> None:
 
     require_database()
 
-    def found(session: Session, act: Act) -> list[tuple[identity.ProviderView, str]]:
+    def found(session: Session, act: Actor) -> list[tuple[identity.ProviderView, str]]:
         views = identity.all_providers(session, act)
         slugs = {one.id: one.slug or one.id for one in members.list_members(session, act)}
         return [(one, slugs.get(one.member_id or "", "-")) for one in views]
@@ -69,21 +69,21 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
     require_database()
     max_age = None if no_auth_time else timedelta(hours=hours)
 
-    def enter(session: Session, act: Act) -> identity.ProviderView:
+    def enter(session: Session, act: Actor) -> identity.ProviderView:
         ids = members.find_by_slug(session, {slug}) if slug else {}
         if slug and slug not in ids:
-            raise Refused(say("No member has the code “%(code)s”.", code=slug))
+            raise PortalError(msg("No member has the code “%(code)s”.", code=slug))
         return identity.add_provider(
             session, act, member_id=ids[slug] if slug else None, max_age=max_age, setup=_setup(), **given
         )
 
     try:
         added = db.run(enter, _act())
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)
     click.echo(added.id)
     print_message(
-        say("The redirect address to register there: %(address)s", address=_setup().redirect_uri(added.id))
+        msg("The redirect address to register there: %(address)s", address=_setup().redirect_uri(added.id))
     )
 
 
@@ -96,13 +96,13 @@ def test(provider_id: str) -> None:
     require_database()
     try:
         asked = identity.ask_provider(_act(), provider_id=provider_id, setup=_setup())
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)
     for problem in asked.problems:
         print_error(problem)
     if asked.problems:
         sys.exit(1)
-    print_message(say("Everything fits."))
+    print_message(msg("Everything fits."))
 
 
 @oidc.command("disable")
@@ -114,9 +114,9 @@ def disable(provider_id: str) -> None:
     require_database()
     try:
         db.run(identity.disable_provider, _act(), provider_id=provider_id)
-    except Refused as error:
+    except PortalError as error:
         exit_with_error(error)
     else:
         print_message(
-            say("The provider is out of use; who had signed in with it is signed out and told by mail.")
+            msg("The provider is out of use; who had signed in with it is signed out and told by mail.")
         )

@@ -48,7 +48,7 @@ class Factor:
     detail: Mapping[str, str] = field(default_factory=dict)
 
 
-def about_of(*parts: str | None) -> str:
+def step_up_binding(*parts: str | None) -> str:
     """What a proof is about, as one digest of its *parts* (ids, digests of what was shown)."""
     return digest_of(list(parts))
 
@@ -59,7 +59,7 @@ def about_typed(about: str, *typed: Iterable[str]) -> str:
     Each of *typed* is what one field holds, one value or several in any order. Letter case, width and blanks
     around make no difference, as for the address that is invited (`identity.addresses.address_key`).
     """
-    return about_of(about, *("\n".join(sorted({_plain(one) for one in values})) for values in typed))
+    return step_up_binding(about, *("\n".join(sorted({_plain(one) for one in values})) for values in typed))
 
 
 def _plain(text: str) -> str:
@@ -69,7 +69,7 @@ def _plain(text: str) -> str:
 
 
 @dataclass(frozen=True)
-class Proof:
+class StepUpProof:
     """That the acting person has just proved who they are, for one act only.
 
     *permission* is what is done, *about* the digest (or id) it is done to: a proof given for one text
@@ -88,7 +88,7 @@ class Proof:
 
 
 @dataclass(frozen=True)
-class Act:
+class Actor:
     """One act of one person from one seat (or of the system), at one time.
 
     ``at`` is an aware datetime in UTC. ``member_id`` is the member acted for, and None for the
@@ -108,7 +108,7 @@ class Act:
     request_id: str
     authority: str = ""
     factors: tuple[Factor, ...] = ()
-    proof: Proof | None = None
+    proof: StepUpProof | None = None
 
     @property
     def is_staff(self) -> bool:
@@ -120,8 +120,8 @@ class Act:
         return Role.system in self.roles or bool(POLICY[permission].roles & self.roles)
 
 
-def require(
-    act: Act,
+def require_permission(
+    act: Actor,
     permission: Permission,
     *,
     member_id: str | None = None,
@@ -150,9 +150,9 @@ def require(
         raise ProofNeeded
 
 
-def system_act(at: datetime, language: str = "en") -> Act:
+def system_actor(at: datetime, language: str = "en") -> Actor:
     """The portal's own act: the worker's, the command line's; with the id of the request that it comes of."""
-    return Act(
+    return Actor(
         at=at,
         person_id=None,
         person_name="",

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Final
 
-from portal.core.errors import Refused
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 
 
-class MissingExtraError(Refused):
+class MissingExtraError(PortalError):
     """A feature needs an optional dependency that is not installed."""
 
     status = 409
@@ -23,12 +23,12 @@ class Extra:
 
     name: str
     modules: tuple[str, ...]
-    feature: Sentence
+    feature: LazyMessage
 
     @property
-    def install_hint(self) -> Sentence:
+    def install_hint(self) -> LazyMessage:
         """The message that names the feature and gives the pip command."""
-        return say(
+        return msg(
             "%(feature)s is not installed. To add it, run this on the server: %(command)s",
             feature=self.feature,
             command=f'pip install "rensho[{self.name}]"',
@@ -44,11 +44,11 @@ class Extra:
             raise MissingExtraError(self.install_hint)
 
 
-POSTGRES: Final = Extra("postgres", ("psycopg",), say("PostgreSQL support"))
-S3: Final = Extra("s3", ("obstore",), say("S3 storage support"))
-PKCS11: Final = Extra("pkcs11", ("pkcs11",), say("PKCS#11 support"))
+POSTGRES: Final = Extra("postgres", ("psycopg",), msg("PostgreSQL support"))
+S3: Final = Extra("s3", ("obstore",), msg("S3 storage support"))
+PKCS11: Final = Extra("pkcs11", ("pkcs11",), msg("PKCS#11 support"))
 READINGS: Final = Extra(
     "readings",
     ("sudachipy", "sudachidict_small"),
-    say("The Japanese dictionary for suggesting readings and checking corrections"),
+    msg("The Japanese dictionary for suggesting readings and checking corrections"),
 )

@@ -169,26 +169,68 @@ def letters(text: str) -> tuple[str, ...]:
 # --- sound ----------------------------------------------------------------------------------------
 
 _KANA_SOUNDS: Final = {
-    "ア": "a i u e o", "カ": "ka ki ku ke ko", "サ": "sa si su se so", "タ": "ta ti tu te to",
-    "ナ": "na ni nu ne no", "ハ": "ha hi hu he ho", "マ": "ma mi mu me mo", "ラ": "ra ri ru re ro",
-    "ガ": "ga gi gu ge go", "ザ": "za zi zu ze zo", "ダ": "da zi zu de do", "バ": "ba bi bu be bo",
+    "ア": "a i u e o",
+    "カ": "ka ki ku ke ko",
+    "サ": "sa si su se so",
+    "タ": "ta ti tu te to",
+    "ナ": "na ni nu ne no",
+    "ハ": "ha hi hu he ho",
+    "マ": "ma mi mu me mo",
+    "ラ": "ra ri ru re ro",
+    "ガ": "ga gi gu ge go",
+    "ザ": "za zi zu ze zo",
+    "ダ": "da zi zu de do",
+    "バ": "ba bi bu be bo",
     "パ": "pa pi pu pe po",
-}  # fmt: skip
+}
 _KANA_ROWS: Final = {
-    "ア": "アイウエオ", "カ": "カキクケコ", "サ": "サシスセソ", "タ": "タチツテト", "ナ": "ナニヌネノ",
-    "ハ": "ハヒフヘホ", "マ": "マミムメモ", "ラ": "ラリルレロ", "ガ": "ガギグゲゴ", "ザ": "ザジズゼゾ",
-    "ダ": "ダヂヅデド", "バ": "バビブベボ", "パ": "パピプペポ",
-}  # fmt: skip
+    "ア": "アイウエオ",
+    "カ": "カキクケコ",
+    "サ": "サシスセソ",
+    "タ": "タチツテト",
+    "ナ": "ナニヌネノ",
+    "ハ": "ハヒフヘホ",
+    "マ": "マミムメモ",
+    "ラ": "ラリルレロ",
+    "ガ": "ガギグゲゴ",
+    "ザ": "ザジズゼゾ",
+    "ダ": "ダヂヅデド",
+    "バ": "バビブベボ",
+    "パ": "パピプペポ",
+}
 _SYLLABLES: Final[dict[str, str]] = {
     **{
         kana: sound
         for row, sounds in _KANA_SOUNDS.items()
         for kana, sound in zip(_KANA_ROWS[row], sounds.split(), strict=True)
     },
-    "ヤ": "ya", "ユ": "yu", "ヨ": "yo", "ワ": "wa", "ヰ": "i", "ヱ": "e", "ヲ": "o", "ン": "n", "ヴ": "vu",
-    "ヷ": "va", "ヸ": "vi", "ヹ": "ve", "ヺ": "vo", "ッ": "", LONG: "", "ヮ": "wa", "ヵ": "ka", "ヶ": "ke",
-    "ァ": "a", "ィ": "i", "ゥ": "u", "ェ": "e", "ォ": "o", "ャ": "ya", "ュ": "yu", "ョ": "yo",
-}  # fmt: skip
+    "ヤ": "ya",
+    "ユ": "yu",
+    "ヨ": "yo",
+    "ワ": "wa",
+    "ヰ": "i",
+    "ヱ": "e",
+    "ヲ": "o",
+    "ン": "n",
+    "ヴ": "vu",
+    "ヷ": "va",
+    "ヸ": "vi",
+    "ヹ": "ve",
+    "ヺ": "vo",
+    "ッ": "",
+    LONG: "",
+    "ヮ": "wa",
+    "ヵ": "ka",
+    "ヶ": "ke",
+    "ァ": "a",
+    "ィ": "i",
+    "ゥ": "u",
+    "ェ": "e",
+    "ォ": "o",
+    "ャ": "ya",
+    "ュ": "yu",
+    "ョ": "yo",
+}
 _SMALL_VOWEL: Final = dict(zip("ァィゥェォャュョ", "aiueoauo", strict=True))
 
 _BETWEEN: Final = "\0"

@@ -7,12 +7,12 @@ from enum import StrEnum
 from typing import TypeVar
 
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 S = TypeVar("S", bound=StrEnum)
 
 
-def move(table: Mapping[S, frozenset[S]], old: S, new: S, what: Sentence) -> S:
+def transition(table: Mapping[S, frozenset[S]], old: S, new: S, what: LazyMessage) -> S:
     """*new*, if the table allows the step from *old*; *what* names the thing in the refusal.
 
     Raises `Conflict` otherwise. Its words name no state: those are ours, not the reader's; who debugs
@@ -20,7 +20,7 @@ def move(table: Mapping[S, frozenset[S]], old: S, new: S, what: Sentence) -> S:
     """
     if new not in table.get(old, frozenset()):
         refusal = Conflict(
-            say(
+            msg(
                 "%(what)s has moved on meanwhile; this step is not possible any more. "
                 "Load the page again to see how it stands.",
                 what=what,

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.correspondence.demand_status import Assessment, Standing
 from portal.correspondence.models import (
     Channel,
@@ -14,8 +14,8 @@ from portal.correspondence.models import (
     DeliveryState,
     Inquiry,
     InquiryState,
+    MemberAccess,
     Response,
-    Sight,
 )
 from portal.letters.service import IssueView
 
@@ -97,36 +97,59 @@ class CorrespondenceView:
     campaign_id: str
     issues: tuple[IssueCorrespondence, ...]
     inquiries: tuple[InquiryView, ...]
-    sight: Sight
+    sight: MemberAccess
     """What the campaign lets members see."""
 
 
-def _attachment(name: str | None, digest: str | None, sight: Sight) -> Attachment | None:
-    return Attachment(name or digest, digest) if digest and sight is Sight.files else None
+def _attachment(name: str | None, digest: str | None, sight: MemberAccess) -> Attachment | None:
+    return Attachment(name or digest, digest) if digest and sight is MemberAccess.files else None
 
 
-def delivery_view(act: Act, row: Delivery, sight: Sight = Sight.files) -> DeliveryView:
+def delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.files) -> DeliveryView:
     """A row as the act may see it."""
     return DeliveryView(
-        row.id, row.issue_id, row.channel, row.state, row.to_text, row.tracking,
-        row.note if act.is_staff else None, _attachment(row.proof_name, row.proof_digest, sight),
-        row.prepared_at, row.dispatched_at, row.confirmed_at, row.failed_at,
-        _attachment(row.slip_name, row.slip_digest, sight), row.dispatched_by if act.is_staff else None,
-    )  # fmt: skip
+        row.id,
+        row.issue_id,
+        row.channel,
+        row.state,
+        row.to_text,
+        row.tracking,
+        row.note if act.is_staff else None,
+        _attachment(row.proof_name, row.proof_digest, sight),
+        row.prepared_at,
+        row.dispatched_at,
+        row.confirmed_at,
+        row.failed_at,
+        _attachment(row.slip_name, row.slip_digest, sight),
+        row.dispatched_by if act.is_staff else None,
+    )
 
 
-def response_view(row: Response, sight: Sight = Sight.files) -> ResponseView:
+def response_view(row: Response, sight: MemberAccess = MemberAccess.files) -> ResponseView:
     """A row, frozen."""
     assessed = {int(number): Assessment(value) for number, value in row.assessed.items()}
     return ResponseView(
-        row.id, row.issue_id, row.received_at, row.from_text, row.summary,
-        _attachment(row.file_name, row.file_digest, sight), assessed,
-    )  # fmt: skip
+        row.id,
+        row.issue_id,
+        row.received_at,
+        row.from_text,
+        row.summary,
+        _attachment(row.file_name, row.file_digest, sight),
+        assessed,
+    )
 
 
 def inquiry_view(row: Inquiry) -> InquiryView:
     """A row, frozen."""
     return InquiryView(
-        row.id, row.campaign_id, row.member_id, row.state, row.text, row.url, row.answer,
-        row.raised_at, row.forwarded_at, row.answered_at,
-    )  # fmt: skip
+        row.id,
+        row.campaign_id,
+        row.member_id,
+        row.state,
+        row.text,
+        row.url,
+        row.answer,
+        row.raised_at,
+        row.forwarded_at,
+        row.answered_at,
+    )

@@ -20,8 +20,8 @@ from wtforms.validators import InputRequired, Length, Optional
 
 from portal.core.permissions import Permission
 from portal.correspondence.demand_status import Assessment, Demand
-from portal.correspondence.models import Channel, Sight
-from portal.web.forms import Form, ProofForm, a_year_in_reach
+from portal.correspondence.models import Channel, MemberAccess
+from portal.web.forms import Form, StepUpForm, validate_year
 
 CHANNEL_WORDS: dict[str, Any] = {
     Channel.email: _l("E-mail"),
@@ -49,7 +49,7 @@ class DeliveryForm(Form):
 class DispatchForm(Form):
     """That a delivery left the house."""
 
-    at = DateTimeLocalField(_l("When it left"), [InputRequired(), a_year_in_reach])
+    at = DateTimeLocalField(_l("When it left"), [InputRequired(), validate_year])
     tracking = StringField(_l("Tracking number"), [Optional(), Length(max=200)])
     slip = FileField(_l("Proof of dispatch (posting slip, sent mail, screenshot)"))
 
@@ -57,21 +57,21 @@ class DispatchForm(Form):
 class ConfirmForm(Form):
     """That a delivery arrived."""
 
-    at = DateTimeLocalField(_l("When it arrived"), [InputRequired(), a_year_in_reach], id="confirm-at")
+    at = DateTimeLocalField(_l("When it arrived"), [InputRequired(), validate_year], id="confirm-at")
     proof = FileField(_l("Proof of arrival (receipt, return mail, screenshot)"))
 
 
 class FailForm(Form):
     """That a delivery did not arrive."""
 
-    at = DateTimeLocalField(_l("When this was known"), [InputRequired(), a_year_in_reach], id="fail-at")
+    at = DateTimeLocalField(_l("When this was known"), [InputRequired(), validate_year], id="fail-at")
     note = TextAreaField(_l("Why it did not arrive"), [InputRequired(), Length(max=8_000)])
 
 
 class ResponseForm(Form):
     """A response received; `response_form` adds one field a demand."""
 
-    received_at = DateTimeLocalField(_l("When it was received"), [InputRequired(), a_year_in_reach])
+    received_at = DateTimeLocalField(_l("When it was received"), [InputRequired(), validate_year])
     from_text = StringField(_l("Who answers"), [InputRequired(), Length(max=500)])
     summary = TextAreaField(_l("What it says, in short"), [InputRequired(), Length(max=8_000)])
     file = FileField(_l("The response as received"))
@@ -122,9 +122,9 @@ class SightForm(Form):
     sight = RadioField(
         _l("Members see"),
         choices=[
-            (Sight.standing.value, _l("only how each demand stands")),
-            (Sight.summaries.value, _l("also the deliveries, and the summaries of responses")),
-            (Sight.files.value, _l("also the files")),
+            (MemberAccess.standing.value, _l("only how each demand stands")),
+            (MemberAccess.summaries.value, _l("also the deliveries, and the summaries of responses")),
+            (MemberAccess.files.value, _l("also the files")),
         ],
     )
 
@@ -132,10 +132,10 @@ class SightForm(Form):
 class FollowUpForm(Form):
     """A letter that asks again."""
 
-    deadline = DateField(_l("New deadline for what is not met"), [InputRequired(), a_year_in_reach])
+    deadline = DateField(_l("New deadline for what is not met"), [InputRequired(), validate_year])
 
 
-class MandateForm(ProofForm):
+class MandateForm(StepUpForm):
     """A mandate to negotiate is given, or revoked."""
 
     permission = Permission.mandate_give
@@ -159,10 +159,10 @@ class OpinionForm(Form):
 class EmbargoForm(Form):
     """When a letter is published."""
 
-    until = DateTimeLocalField(_l("Publish at"), [InputRequired(), a_year_in_reach])
+    until = DateTimeLocalField(_l("Publish at"), [InputRequired(), validate_year])
 
 
-class NoticeForm(ProofForm):
+class NoticeForm(StepUpForm):
     """A supplement in the register: a correction, or that members withdrew."""
 
     permission = Permission.letter_withdraw
@@ -178,7 +178,7 @@ class NoticeForm(ProofForm):
     text_en = TextAreaField(_l("Its words in English"), [Optional(), Length(max=2_000)])
 
 
-class NameForm(ProofForm):
+class NameForm(StepUpForm):
     """A company takes its name off the public page."""
 
     permission = Permission.name_withdraw

@@ -13,12 +13,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
-from portal.core.errors import Forbidden, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.correspondence import validators
 from portal.correspondence.dto import Attachment, InquiryView, inquiry_view
 from portal.correspondence.models import INQUIRY_STEPS, Inquiry, InquiryExhibit, InquiryState
@@ -29,7 +29,7 @@ from portal.notifications import outbox
 MOST_EXHIBITS: Final = 10
 
 
-def of_campaign(session: Session, act: Act, campaign_id: str) -> tuple[InquiryView, ...]:
+def of_campaign(session: Session, act: Actor, campaign_id: str) -> tuple[InquiryView, ...]:
     """All inquiries for staff, its own for a member, oldest first (for this room)."""
     query = sa.select(Inquiry).where(Inquiry.campaign_id == campaign_id)
     if not act.is_staff:
@@ -37,18 +37,18 @@ def of_campaign(session: Session, act: Act, campaign_id: str) -> tuple[InquiryVi
     return tuple(inquiry_view(row) for row in session.scalars(query.order_by(Inquiry.raised_at, Inquiry.id)))
 
 
-def inquiry(session: Session, act: Act, *, inquiry_id: str) -> InquiryView:
+def inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView:
     """One inquiry. Raises `NotFound` where it is another member's."""
     row = session.get(Inquiry, inquiry_id)
     if row is None:
         raise NotFound
-    require(act, Permission.correspondence_read, member_id=row.member_id)
+    require_permission(act, Permission.correspondence_read, member_id=row.member_id)
     return inquiry_view(row)
 
 
 def raise_inquiry(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     text: str,
@@ -56,12 +56,14 @@ def raise_inquiry(
     exhibits: Sequence[Attachment] = (),
 ) -> InquiryView:
     """A member's own claim about an output. Raises `NotFound` where it has no part in the campaign."""
-    require(act, Permission.inquiry_raise)
+    require_permission(act, Permission.inquiry_raise)
     if act.member_id is None:
-        raise Forbidden(say("Only a member raises an inquiry, in its own name."))
+        raise Forbidden(msg("Only a member raises an inquiry, in its own name."))
     require_part(session, act, campaign_id)
     if len(exhibits) > MOST_EXHIBITS:
-        raise Invalid([Problem("exhibits", say("An inquiry takes at most %(n)s files.", n=MOST_EXHIBITS))])
+        raise ValidationError(
+            [FieldError("exhibits", msg("An inquiry takes at most %(n)s files.", n=MOST_EXHIBITS))]
+        )
     row = Inquiry(
         id=new_id(),
         campaign_id=campaign_id,
@@ -83,7 +85,7 @@ def raise_inquiry(
     return inquiry_view(row)
 
 
-def move_member(session: Session, act: Act, *, twin_id: str, kept_id: str) -> None:
+def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Two entries of one member become one: its inquiries go over, so that the answers reach it.
 
     For `portal.dashboard.member_merge`, after its checks.
@@ -101,21 +103,21 @@ def count_inquiries(session: Session, member_id: str) -> int:
     return session.scalar(query) or 0
 
 
-def forward_inquiry(session: Session, act: Act, *, inquiry_id: str) -> InquiryView:
+def forward_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView:
     """Record that the secretariat has passed it on to the addressee."""
-    require(act, Permission.inquiry_handle)
+    require_permission(act, Permission.inquiry_handle)
     row = db.lock(session, Inquiry, inquiry_id)
-    row.state = move(INQUIRY_STEPS, row.state, InquiryState.forwarded, say("This inquiry"))
+    row.state = transition(INQUIRY_STEPS, row.state, InquiryState.forwarded, msg("This inquiry"))
     row.forwarded_at = act.at
     log.append(session, act, "correspondence:inquiry:forwarded", row.id, {"campaign": row.campaign_id})
     return inquiry_view(row)
 
 
-def answer_inquiry(session: Session, act: Act, *, inquiry_id: str, answer: str) -> InquiryView:
+def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str) -> InquiryView:
     """Record the answer for the member that raised it."""
-    require(act, Permission.inquiry_handle)
+    require_permission(act, Permission.inquiry_handle)
     row = db.lock(session, Inquiry, inquiry_id)
-    row.state = move(INQUIRY_STEPS, row.state, InquiryState.answered, say("This inquiry"))
+    row.state = transition(INQUIRY_STEPS, row.state, InquiryState.answered, msg("This inquiry"))
     row.answer = validators.text("answer", answer)
     row.answered_at = act.at
     log.append(session, act, "correspondence:inquiry:answered", row.id, {"campaign": row.campaign_id})
@@ -123,17 +125,22 @@ def answer_inquiry(session: Session, act: Act, *, inquiry_id: str, answer: str) 
     return inquiry_view(row)
 
 
-def _tell_answered(session: Session, act: Act, row: Inquiry) -> None:
+def _tell_answered(session: Session, act: Actor, row: Inquiry) -> None:
     """The answer itself stays in the portal: mail is read by more people."""
     for seat in members.live_seats(session, row.member_id):
         context = {"inquiry_id": row.id, "member": dict(seat.member_names or {}), "reader": seat.person_name}
         outbox.add(
-            session, act, key=f"correspondence/answered:{row.id}:{seat.id}", to=seat.email,
-            language=seat.language, template="correspondence/answered", context=context,
-        )  # fmt: skip
+            session,
+            act,
+            key=f"correspondence/answered:{row.id}:{seat.id}",
+            to=seat.email,
+            language=seat.language,
+            template="correspondence/answered",
+            context=context,
+        )
 
 
-def inquiry_exhibits(session: Session, act: Act, *, inquiry_id: str) -> dict[int, Attachment]:
+def inquiry_exhibits(session: Session, act: Actor, *, inquiry_id: str) -> dict[int, Attachment]:
     """The files of an inquiry by number. Raises `NotFound` where it is another member's."""
     inquiry(session, act, inquiry_id=inquiry_id)
     query = sa.select(InquiryExhibit).where(InquiryExhibit.inquiry_id == inquiry_id)

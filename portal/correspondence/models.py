@@ -54,7 +54,7 @@ INQUIRY_STEPS: Final = {
 }
 
 
-class Sight(StrEnum):
+class MemberAccess(StrEnum):
     """What members see: how the demands stand; deliveries and staff's summaries too; the files too."""
 
     standing = "standing"
@@ -144,7 +144,7 @@ class MembersSight(Base):
     __tablename__ = "correspondence_sight"
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
-    sight: Mapped[Sight] = mapped_column(choice(Sight, "sight"))
+    sight: Mapped[MemberAccess] = mapped_column(choice(MemberAccess, "sight"))
 
 
 class Mandate(Base):

@@ -15,12 +15,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require, system_act
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, require_permission, system_actor
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.correspondence import demand_status, validators
 from portal.correspondence.demand_status import Answer, Assessment, Demand
 from portal.correspondence.dto import (
@@ -49,8 +49,8 @@ from portal.correspondence.models import (
     Delivery,
     DeliveryState,
     InquiryState,
+    MemberAccess,
     Response,
-    Sight,
 )
 from portal.correspondence.visibility import members_sight, require_part, set_sight
 from portal.letters import service as letters
@@ -66,8 +66,8 @@ __all__ = [
     "InquiryState",
     "InquiryView",
     "IssueCorrespondence",
+    "MemberAccess",
     "ResponseView",
-    "Sight",
     "answer_inquiry",
     "confirm_delivery",
     "correspondence",
@@ -86,7 +86,7 @@ __all__ = [
     "record_response",
     "response",
     "set_sight",
-]  # fmt: skip
+]
 
 _OUT: Final = frozenset({"sealed", "published", "superseded", "withdrawn"})
 """The states of an issue in which there is a sealed letter to deliver or to answer."""
@@ -95,17 +95,17 @@ _OUT: Final = frozenset({"sealed", "published", "superseded", "withdrawn"})
 # --- reading --------------------------------------------------------------------------------------
 
 
-def correspondence(session: Session, act: Act, *, campaign_id: str, today: date) -> CorrespondenceView:
+def correspondence(session: Session, act: Actor, *, campaign_id: str, today: date) -> CorrespondenceView:
     """Letters, deliveries, responses, demands and inquiries of a campaign, oldest letter first.
 
     *today* is the day where the association is; deadlines are days there. Raises `NotFound` where the
     campaign is not the act's.
     """
-    require(act, Permission.correspondence_read)
+    require_permission(act, Permission.correspondence_read)
     require_part(session, act, campaign_id)
     issues = letters.issues_of_campaign(session, campaign_id)
     allowed = members_sight(session, campaign_id)
-    sight = allowed if act.member_id else Sight.files
+    sight = allowed if act.member_id else MemberAccess.files
     return CorrespondenceView(
         campaign_id,
         tuple(_of_issue(session, act, issue, today, sight) for issue in issues if issue.state in _OUT),
@@ -114,7 +114,9 @@ def correspondence(session: Session, act: Act, *, campaign_id: str, today: date)
     )
 
 
-def _of_issue(session: Session, act: Act, issue: IssueView, today: date, sight: Sight) -> IssueCorrespondence:
+def _of_issue(
+    session: Session, act: Actor, issue: IssueView, today: date, sight: MemberAccess
+) -> IssueCorrespondence:
     deliveries = session.scalars(
         sa.select(Delivery).where(Delivery.issue_id == issue.id).order_by(Delivery.prepared_at, Delivery.id)
     ).all()
@@ -124,19 +126,19 @@ def _of_issue(session: Session, act: Act, issue: IssueView, today: date, sight: 
     responses = tuple(response_view(row, sight) for row in rows)
     answers = [Answer(response.received_at, response.assessed) for response in responses]
     standing = demand_status.standing(_demands(issue), answers, today)
-    if sight is Sight.standing:
+    if sight is MemberAccess.standing:
         return IssueCorrespondence(issue, (), (), standing)
     return IssueCorrespondence(
         issue, tuple(delivery_view(act, row, sight) for row in deliveries), responses, standing
     )
 
 
-def issue(session: Session, act: Act, *, issue_id: str) -> IssueView:
+def issue(session: Session, act: Actor, *, issue_id: str) -> IssueView:
     """The letter that the correspondence is about. Raises `NotFound` where it is not the act's."""
     return _issue(session, act, issue_id)
 
 
-def demands(session: Session, act: Act, *, issue_id: str) -> tuple[Demand, ...]:
+def demands(session: Session, act: Actor, *, issue_id: str) -> tuple[Demand, ...]:
     """The demands of an issued letter. Raises `NotFound` where it is not the act's."""
     return _demands(_issue(session, act, issue_id))
 
@@ -148,18 +150,18 @@ def _demands(issue: IssueView) -> tuple[Demand, ...]:
     return demand_status.demands_of(issue.editions[0].projection)
 
 
-def delivery(session: Session, act: Act, *, delivery_id: str) -> DeliveryView:
+def delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryView:
     """One delivery. Raises `NotFound` where its campaign is not the act's."""
-    require(act, Permission.correspondence_read)
+    require_permission(act, Permission.correspondence_read)
     row = session.get(Delivery, delivery_id)
     if row is None:
         raise NotFound
     return delivery_view(act, row, _require_sight(session, act, row.issue_id))
 
 
-def response(session: Session, act: Act, *, response_id: str) -> ResponseView:
+def response(session: Session, act: Actor, *, response_id: str) -> ResponseView:
     """One response. Raises `NotFound` where its campaign is not the act's."""
-    require(act, Permission.correspondence_read)
+    require_permission(act, Permission.correspondence_read)
     row = session.get(Response, response_id)
     if row is None:
         raise NotFound
@@ -171,7 +173,7 @@ def response(session: Session, act: Act, *, response_id: str) -> ResponseView:
 
 def prepare_delivery(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     issue_id: str,
     channel: Channel,
@@ -180,7 +182,7 @@ def prepare_delivery(
     note: str | None = None,
 ) -> DeliveryView:
     """Note that a sealed letter is to go out by this channel. Raises `Conflict` before it is sealed."""
-    require(act, Permission.delivery_record)
+    require_permission(act, Permission.delivery_record)
     issue = _sealed(_issue(session, act, issue_id))
     row = Delivery(
         id=new_id(),
@@ -201,7 +203,7 @@ def prepare_delivery(
 
 def dispatch_delivery(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     delivery_id: str,
     at: datetime,
@@ -210,52 +212,52 @@ def dispatch_delivery(
 ) -> DeliveryView:
     """Record that it left the house at *at* (aware, not in the future).
 
-    Its evidence is the carrier's number or *slip*, a file that shows it; raises `Invalid` without both.
+    Its evidence is the carrier's number or *slip*, a file that shows it; raises `ValidationError` without both.
     """
-    require(act, Permission.delivery_record)
+    require_permission(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
-    row.state = move(DELIVERY_STEPS, row.state, DeliveryState.dispatched, _a_delivery())
+    row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.dispatched, _a_delivery())
     row.dispatched_at = validators.past("at", at, act.at)
     row.dispatched_by = act.person_id
     row.tracking = validators.optional("tracking", tracking, 200) or row.tracking
     if slip is not None:
         row.slip_digest, row.slip_name = slip.digest, slip.name
     elif row.tracking is None:
-        raise Invalid(
-            [Problem("tracking", say("Give a tracking number, or a file that shows that it left."))]
+        raise ValidationError(
+            [FieldError("tracking", msg("Give a tracking number, or a file that shows that it left."))]
         )
     _log_delivery(session, act, row, "dispatched")
     return delivery_view(act, row)
 
 
 def confirm_delivery(
-    session: Session, act: Act, *, delivery_id: str, at: datetime, proof: Attachment | None
+    session: Session, act: Actor, *, delivery_id: str, at: datetime, proof: Attachment | None
 ) -> DeliveryView:
     """Record that its arrival was confirmed at *at*; *proof* is a receipt or return mail, if there is one."""
-    require(act, Permission.delivery_record)
+    require_permission(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
-    row.state = move(DELIVERY_STEPS, row.state, DeliveryState.confirmed, _a_delivery())
+    row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.confirmed, _a_delivery())
     row.confirmed_at = validators.past("at", at, act.at)
     if row.dispatched_at is not None and row.confirmed_at < row.dispatched_at:
-        raise Invalid([Problem("at", say("It cannot have arrived before it left."))])
+        raise ValidationError([FieldError("at", msg("It cannot have arrived before it left."))])
     if proof is not None:
         row.proof_digest, row.proof_name = proof.digest, proof.name
     _log_delivery(session, act, row, "confirmed")
     return delivery_view(act, row)
 
 
-def fail_delivery(session: Session, act: Act, *, delivery_id: str, at: datetime, note: str) -> DeliveryView:
+def fail_delivery(session: Session, act: Actor, *, delivery_id: str, at: datetime, note: str) -> DeliveryView:
     """Record that it did not arrive, and why. A further attempt is a delivery of its own."""
-    require(act, Permission.delivery_record)
+    require_permission(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
-    row.state = move(DELIVERY_STEPS, row.state, DeliveryState.failed, _a_delivery())
+    row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.failed, _a_delivery())
     row.failed_at = validators.past("at", at, act.at)
     row.note = validators.text("note", note)
     _log_delivery(session, act, row, "failed")
     return delivery_view(act, row)
 
 
-def _log_delivery(session: Session, act: Act, row: Delivery, verb: str) -> None:
+def _log_delivery(session: Session, act: Actor, row: Delivery, verb: str) -> None:
     # To whom and the tracking number may name a person: they stay in the row.
     payload = {
         "issue": row.issue_id,
@@ -266,8 +268,8 @@ def _log_delivery(session: Session, act: Act, row: Delivery, verb: str) -> None:
     log.append(session, act, f"correspondence:delivery:{verb}", row.id, payload)
 
 
-def _a_delivery() -> Sentence:
-    return say("This delivery")
+def _a_delivery() -> LazyMessage:
+    return msg("This delivery")
 
 
 # --- responses ------------------------------------------------------------------------------------
@@ -275,7 +277,7 @@ def _a_delivery() -> Sentence:
 
 def record_response(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     issue_id: str,
     received_at: datetime,
@@ -286,9 +288,9 @@ def record_response(
 ) -> ResponseView:
     """Record an answer of the addressee with its assessment, one for each demand of the letter.
 
-    Raises `Invalid` where a demand is not assessed, or one is assessed that the letter does not have.
+    Raises `ValidationError` where a demand is not assessed, or one is assessed that the letter does not have.
     """
-    require(act, Permission.response_record)
+    require_permission(act, Permission.response_record)
     issue = _sealed(_issue(session, act, issue_id))
     _check_assessed(_demands(issue), assessed)
     row = Response(
@@ -313,43 +315,43 @@ def record_response(
 def _check_assessed(demanded: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:
     numbers = {demand.number for demand in demanded}
     missing = [
-        Problem(f"demand {number}", say("Say how the response answers this demand."))
+        FieldError(f"demand {number}", msg("Say how the response answers this demand."))
         for number in sorted(numbers - assessed.keys())
     ]
     unknown = [
-        Problem(f"demand {number}", say("The letter has no demand of this number."))
+        FieldError(f"demand {number}", msg("The letter has no demand of this number."))
         for number in sorted(assessed.keys() - numbers)
     ]
     if missing or unknown:
-        raise Invalid(missing + unknown)
+        raise ValidationError(missing + unknown)
 
 
 # --- small parts ----------------------------------------------------------------------------------
 
 
-def _require_sight(session: Session, act: Act, issue_id: str) -> Sight:
+def _require_sight(session: Session, act: Actor, issue_id: str) -> MemberAccess:
     """How much the act sees of a letter's deliveries and responses; `NotFound` if nothing."""
     # Looked up as the portal itself: a member that joined after the roll was frozen takes part too.
-    campaign_id = letters.issue(session, system_act(act.at), issue_id).campaign_id
+    campaign_id = letters.issue(session, system_actor(act.at), issue_id).campaign_id
     require_part(session, act, campaign_id)
-    sight = members_sight(session, campaign_id) if act.member_id else Sight.files
-    if sight is Sight.standing:
+    sight = members_sight(session, campaign_id) if act.member_id else MemberAccess.files
+    if sight is MemberAccess.standing:
         raise NotFound
     return sight
 
 
-def _issue(session: Session, act: Act, issue_id: str) -> IssueView:
-    require(act, Permission.correspondence_read)
+def _issue(session: Session, act: Actor, issue_id: str) -> IssueView:
+    require_permission(act, Permission.correspondence_read)
     return letters.issue(session, act, issue_id)
 
 
 def _sealed(issue: IssueView) -> IssueView:
     if issue.state not in _OUT:
-        raise Conflict(say("The letter is not sealed yet; there is nothing to deliver or to answer."))
+        raise Conflict(msg("The letter is not sealed yet; there is nothing to deliver or to answer."))
     return issue
 
 
-def _delivery_row(session: Session, act: Act, delivery_id: str) -> Delivery:
+def _delivery_row(session: Session, act: Actor, delivery_id: str) -> Delivery:
     row = db.lock(session, Delivery, delivery_id)
     _require_sight(session, act, row.issue_id)
     return row

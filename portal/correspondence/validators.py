@@ -1,4 +1,4 @@
-"""What people type into this room, checked. Pure. Each raises `Invalid` at the field *where*."""
+"""What people type into this room, checked. Pure. Each raises `ValidationError` at the field *where*."""
 
 from __future__ import annotations
 
@@ -6,24 +6,24 @@ from datetime import datetime
 from typing import Final
 from urllib.parse import urlsplit
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 
 _LONGEST: Final = 8_000
 """Characters of a free text."""
 
 
-def _invalid(where: str, sentence: Sentence) -> Invalid:
-    return Invalid([Problem(where, sentence)])
+def _invalid(where: str, sentence: LazyMessage) -> ValidationError:
+    return ValidationError([FieldError(where, sentence)])
 
 
 def text(where: str, given: str, longest: int = _LONGEST) -> str:
     """A text of 1 to *longest* characters, trimmed."""
     given = given.strip()
     if not given:
-        raise _invalid(where, say("Please fill this in."))
+        raise _invalid(where, msg("Please fill this in."))
     if len(given) > longest:
-        raise _invalid(where, say("At most %(n)s characters.", n=longest))
+        raise _invalid(where, msg("At most %(n)s characters.", n=longest))
     return given
 
 
@@ -35,7 +35,7 @@ def optional(where: str, given: str | None, longest: int = _LONGEST) -> str | No
 def past(where: str, at: datetime, now: datetime) -> datetime:
     """A time that has come."""
     if at > now:
-        raise _invalid(where, say("This time is still to come."))
+        raise _invalid(where, msg("This time is still to come."))
     return at
 
 
@@ -48,5 +48,5 @@ def web_address(url: str | None) -> str | None:
         except ValueError:
             parts = urlsplit("")
         if parts.scheme not in {"http", "https"} or not parts.hostname:
-            raise _invalid("url", say("Give an address that begins with https:// or http://."))
+            raise _invalid("url", msg("Give an address that begins with https:// or http://."))
     return url

@@ -7,13 +7,13 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
-from portal.correspondence.models import MembersSight, Sight
+from portal.correspondence.models import MemberAccess, MembersSight
 
 
-def require_part(session: Session, act: Act, campaign_id: str) -> None:
+def require_part(session: Session, act: Actor, campaign_id: str) -> None:
     """Staff, and members that take part; who did not join, or left, is not told what follows."""
     campaigns.get(session, act, campaign_id)
     if act.member_id is not None:
@@ -22,15 +22,15 @@ def require_part(session: Session, act: Act, campaign_id: str) -> None:
             raise NotFound
 
 
-def members_sight(session: Session, campaign_id: str) -> Sight:
+def members_sight(session: Session, campaign_id: str) -> MemberAccess:
     """What the campaign lets its members see."""
     row = db.row(session, MembersSight, campaign_id)
-    return row.sight if row else Sight.files
+    return row.sight if row else MemberAccess.files
 
 
-def set_sight(session: Session, act: Act, *, campaign_id: str, sight: Sight) -> None:
+def set_sight(session: Session, act: Actor, *, campaign_id: str, sight: MemberAccess) -> None:
     """Say what members see from now on, also of what came before. Raises `NotFound`."""
-    require(act, Permission.campaign_edit)
-    campaigns.hold(session, campaign_id)
+    require_permission(act, Permission.campaign_edit)
+    campaigns.lock_campaign(session, campaign_id)
     session.merge(MembersSight(campaign_id=campaign_id, sight=sight))
     log.append(session, act, "correspondence:sight:set", campaign_id, {"sight": sight.value})

@@ -10,22 +10,22 @@ from flask_babel import gettext, ngettext
 
 from portal.campaigns.service import STAGE_WORDS
 from portal.core.i18n.dates import locale_of, localised, write_day
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 from portal.dashboard.stats import CategoryLine, Figures, Vote
 from portal.letters.timeline import Happening
 from portal.lib.charts import bars, maps, timelines
 from portal.lib.charts.bars import Meter, Stack
-from portal.lib.charts.shapes import Picture, Said
+from portal.lib.charts.shapes import ChartLabels, Picture
 from portal.lib.charts.timelines import Approvals, Event, Rung, Words
 from portal.signoffs.quorum.evaluation import Condition, Tally
-from portal.web.components.charts import Shown, drawings, one_drawing, table
+from portal.web.components.charts import ChartFigure, drawings, one_drawing, table
 from portal.web.context import language
 from portal.web.jinja.filters import category, country, style
 from portal.works.stats import WorksFigures
 from portal.works.views import charts
 
 
-def every(found: Figures, now: datetime) -> dict[str, Shown]:
+def every(found: Figures, now: datetime) -> dict[str, ChartFigure]:
     """All pictures of a campaign by name, in the order of the page."""
     shown = (
         quorum(found.vote),
@@ -39,19 +39,23 @@ def every(found: Figures, now: datetime) -> dict[str, Shown]:
     return {one.name: one for one in shown}
 
 
-def quorum(vote: Vote | None) -> Shown:
+def quorum(vote: Vote | None) -> ChartFigure:
     """Each condition: what there is, what is needed, what is still possible."""
     given = _meters(vote.verdict.conditions, vote.best.conditions) if vote else []
     title = gettext("Quorum")
     words = ". ".join(f"{one.label}: {one.shown}" for one in given)
-    said = Said("quorum", title, words)
-    return Shown(
+    said = ChartLabels("quorum", title, words)
+    return ChartFigure(
         "quorum",
         title,
         drawings(
             lambda width: bars.meters(
-                given, said=said, have=gettext("now"), possible=gettext("if all who are left approve"),
-                need=gettext("needed, or the most allowed"), width=width,
+                given,
+                said=said,
+                have=gettext("now"),
+                possible=gettext("if all who are left approve"),
+                need=gettext("needed, or the most allowed"),
+                width=width,
             )
         )
         if given
@@ -61,7 +65,7 @@ def quorum(vote: Vote | None) -> Shown:
             [(one.label, one.have, one.need, one.possible) for one in given],
         ),
         gettext("No vote has been opened yet."),
-    )  # fmt: skip
+    )
 
 
 def _meters(now: Sequence[Condition], best: Sequence[Condition], depth: int = 0) -> list[Meter]:
@@ -77,13 +81,13 @@ def _meters(now: Sequence[Condition], best: Sequence[Condition], depth: int = 0)
     return found
 
 
-def approvals(vote: Vote | None, now: datetime) -> Shown:
+def approvals(vote: Vote | None, now: datetime) -> ChartFigure:
     """Approvals over time against deadline and quorum."""
     title = gettext("Approvals over time")
     head = [gettext("Time"), gettext("Approvals")]
     nothing = gettext("No vote has been opened yet.")
     if vote is None:
-        return Shown("approvals", title, (), table(head, ()), nothing)
+        return ChartFigure("approvals", title, (), table(head, ()), nothing)
     tally, round_ = vote.verdict.tally, vote.round
     needed = next((one.need for one in vote.verdict.conditions if one.kind in {"count", "share"}), None)
     standing = vote.approvals[-1][1] if vote.approvals else 0
@@ -102,12 +106,12 @@ def approvals(vote: Vote | None, now: datetime) -> Shown:
         day=_day,
     )
     sentence = gettext("%(have)s of %(roll)s members approve.", have=standing, roll=tally.roll)
-    said = Said("approvals", title, f"{sentence} {words.deadline}.")
+    said = ChartLabels("approvals", title, f"{sentence} {words.deadline}.")
     draw = _drawn(given, said, words)
-    return Shown("approvals", title, drawings(draw), table(head, vote.approvals), nothing)
+    return ChartFigure("approvals", title, drawings(draw), table(head, vote.approvals), nothing)
 
 
-def _drawn(given: Approvals, said: Said, words: Words) -> Callable[[float], Picture]:
+def _drawn(given: Approvals, said: ChartLabels, words: Words) -> Callable[[float], Picture]:
     return lambda width: timelines.signoffs_over_time(given, said=said, words=words, width=width)
 
 
@@ -124,14 +128,14 @@ def _answers() -> tuple[str, str, str, str]:
     return gettext("approve"), gettext("other answers"), gettext("no answer yet"), gettext("not taking part")
 
 
-def participation(lines: Sequence[CategoryLine]) -> Shown:
+def participation(lines: Sequence[CategoryLine]) -> ChartFigure:
     """Who approves, by category."""
     title = gettext("Participation by category")
     names = _answers()
     stacks = [Stack(category(line.category), line.parts) for line in lines]
     words = "; ".join(f"{one.label}: {_listed(names, one.parts)}" for one in stacks)
-    said = Said("participation", title, words)
-    return Shown(
+    said = ChartLabels("participation", title, words)
+    return ChartFigure(
         "participation",
         title,
         drawings(lambda width: bars.stacked(stacks, said=said, names=names, width=width)) if lines else (),
@@ -147,14 +151,14 @@ def _listed(names: Sequence[str], parts: Sequence[int]) -> str:
     return ", ".join(f"{name} {part}" for name, part in zip(names, parts, strict=True) if part)
 
 
-def standing(tally: Tally) -> Shown:
+def standing(tally: Tally) -> ChartFigure:
     """What a member may see of a vote that shows its count: how many approve, and no more."""
     title = gettext("How the vote stands")
     names = _answers()[:3]
     parts = (tally.approved + tally.held, tally.declined + tally.abstained, tally.unanswered)
     stacks = [Stack(gettext("Members"), parts)]
-    said = Said("standing", title, _listed(names, parts))
-    return Shown(
+    said = ChartLabels("standing", title, _listed(names, parts))
+    return ChartFigure(
         "standing",
         title,
         drawings(lambda width: bars.stacked(stacks, said=said, names=names, width=width)),
@@ -163,7 +167,7 @@ def standing(tally: Tally) -> Shown:
     )
 
 
-def places(found: WorksFigures, bases: Mapping[str, int]) -> Shown:
+def places(found: WorksFigures, bases: Mapping[str, int]) -> ChartFigure:
     """Where works claim rights, and where members are based."""
     title = gettext("Territories")
     rows = [
@@ -172,8 +176,8 @@ def places(found: WorksFigures, bases: Mapping[str, int]) -> Shown:
     ]
     rows.sort(key=lambda row: (-row[1], -row[2], row[0]))
     most = ", ".join(f"{name} {n}" for name, n, _ in rows[:10] if n)
-    said = Said("territories", title, gettext("Works by territory: %(list)s", list=most or "0"))
-    return Shown(
+    said = ChartLabels("territories", title, gettext("Works by territory: %(list)s", list=most or "0"))
+    return ChartFigure(
         "territories",
         title,
         one_drawing(maps.territories(found.territories, bases, said=said)) if rows else (),
@@ -200,7 +204,7 @@ def _beside_the_map(found: WorksFigures, bases: Mapping[str, int]) -> str:
     return ("" if language() == "ja" else " ").join(said)
 
 
-def stages(found: Figures) -> Shown:
+def stages(found: Figures) -> ChartFigure:
     """The ladder of a dispute: where it is, and when it got there."""
     title = gettext("Stages")
     rungs = [
@@ -212,12 +216,12 @@ def stages(found: Figures) -> Shown:
         for stage, word in STAGE_WORDS.items()
     ]
     here = next((one.label for one in rungs if one.here), "")
-    said = Said("stages", title, gettext("The campaign is at: %(stage)s.", stage=here))
+    said = ChartLabels("stages", title, gettext("The campaign is at: %(stage)s.", stage=here))
     rows: list[tuple[str, str | datetime, str]] = [
         (rung.label, found.reached.get(stage, "–"), gettext("here") if rung.here else "")
         for rung, stage in zip(rungs, STAGE_WORDS, strict=True)
     ]
-    return Shown(
+    return ChartFigure(
         "stages",
         title,
         drawings(lambda width: timelines.ladder(rungs, said=said, width=width)),
@@ -226,7 +230,7 @@ def stages(found: Figures) -> Shown:
     )
 
 
-def happenings(found: Sequence[Happening]) -> Shown:
+def happenings(found: Sequence[Happening]) -> ChartFigure:
     """What happened when; what happened alike on one day stands once in the picture."""
     title = gettext("Timeline")
     events: list[Event] = []
@@ -234,8 +238,8 @@ def happenings(found: Sequence[Happening]) -> Shown:
         when, text = _date(one.at), one.what.render(language())
         if not any((other.when, other.text) == (when, text) for other in events):
             events.append(Event(one.at, when, text))
-    said = Said("timeline", title, ". ".join(f"{one.when}: {one.text}" for one in events))
-    return Shown(
+    said = ChartLabels("timeline", title, ". ".join(f"{one.when}: {one.text}" for one in events))
+    return ChartFigure(
         "timeline",
         title,
         drawings(lambda width: timelines.timeline(events, said=said, width=width)),
@@ -244,5 +248,5 @@ def happenings(found: Sequence[Happening]) -> Shown:
     )
 
 
-def _text(sentence: Sentence) -> str:
+def _text(sentence: LazyMessage) -> str:
     return sentence.render(language())

@@ -7,16 +7,16 @@ from typing import Any, Final
 
 from portal.core import normalization
 from portal.core.i18n.categories import category_words
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.dashboard.last_contact import PROGRESS_WORDS, Contact
-from portal.dashboard.progress import Board, MemberLine, Progress
-from portal.web.components.tables import Choice, Column, Slice, Spec, Wanted, arranged, paged
+from portal.dashboard.progress import Board, MemberLine, MemberProgress
+from portal.web.components.tables import Choice, Column, Slice, Spec, TableQuery, arranged, paged
 
-_FAR: Final = {progress: number for number, progress in enumerate(Progress)}
-ANSWERS: Final[Mapping[str, Sentence]] = {
-    "missing": say("has not answered"),
-    "answered": say("has answered"),
-    "lost": say("mail came back"),
+_FAR: Final = {progress: number for number, progress in enumerate(MemberProgress)}
+ANSWERS: Final[Mapping[str, LazyMessage]] = {
+    "missing": msg("has not answered"),
+    "answered": msg("has answered"),
+    "lost": msg("mail came back"),
 }
 """What the filter of the vote offers."""
 
@@ -30,28 +30,30 @@ def spec(board: Board, language: str) -> Spec:
     categories = tuple((one, category_words(one)) for one in board.sums.categories)
     return Spec(
         columns=(
-            Column("name", say("Member")),
-            Column("state", say("How far")),
-            Column("last", say("Last contact"), falls=True),
-            Column("works", say("Works"), numeric=True, falls=True),
-            Column("category", say("Category")),
+            Column("name", msg("Member")),
+            Column("state", msg("How far")),
+            Column("last", msg("Last contact"), falls=True),
+            Column("works", msg("Works"), numeric=True, falls=True),
+            Column("category", msg("Category")),
         ),
         sort="name",
         choices=(
-            Choice("state", say("How far"), states),
-            Choice("category", say("Category"), categories),
-            Choice("vote", say("Vote"), tuple(ANSWERS.items())),
+            Choice("state", msg("How far"), states),
+            Choice("category", msg("Category"), categories),
+            Choice("vote", msg("Vote"), tuple(ANSWERS.items())),
         ),
-        text=say("Search names and readings"),
+        text=msg("Search names and readings"),
     )
 
 
-def needs_contacts(wanted: Wanted) -> bool:
+def needs_contacts(wanted: TableQuery) -> bool:
     """Whether `shown` has to know everybody's last contact."""
     return wanted.sort == "last" or wanted.of("vote") == "lost"
 
 
-def shown(table: Spec, wanted: Wanted, board: Board, contacts: Mapping[str, Contact]) -> Slice[MemberLine]:
+def shown(
+    table: Spec, wanted: TableQuery, board: Board, contacts: Mapping[str, Contact]
+) -> Slice[MemberLine]:
     """The page of lines that is asked for."""
     if wanted.sort == "name" and not (wanted.filtered or wanted.descending):
         return paged(table, wanted, board.lines)
@@ -84,17 +86,17 @@ def _answers(wanted: str, line: MemberLine, contacts: Mapping[str, Contact]) -> 
     return not wanted or (line.on_roll and (line.answered_at is None) == (wanted == "missing"))
 
 
-def rungs(line: MemberLine) -> tuple[tuple[Sentence, str], ...]:
+def rungs(line: MemberLine) -> tuple[tuple[LazyMessage, str], ...]:
     """The five steps of a member, each with how it stands: ``done``, ``part``, ``no`` or ``open``."""
-    part = dict.fromkeys((Progress.waiting, Progress.reserved, Progress.abstained), "part")
-    answer = {Progress.approved: "done", **part}
+    part = dict.fromkeys((MemberProgress.waiting, MemberProgress.reserved, MemberProgress.abstained), "part")
+    answer = {MemberProgress.approved: "done", **part}
     answered = "open" if line.answered_at is None else answer.get(line.progress, "no")
     takes_part = {None: "open", True: "done", False: "no"}[line.takes_part]
     read = line.read_at is not None or line.answered_at is not None  # the page of the decision shows the text
     return (
-        (say("asked"), "done"),
-        (say("takes part"), takes_part),
-        (say("works given"), "done" if line.submitted else "open"),
-        (say("has read"), "done" if read else "open"),
-        (say("has decided"), answered),
+        (msg("asked"), "done"),
+        (msg("takes part"), takes_part),
+        (msg("works given"), "done" if line.submitted else "open"),
+        (msg("has read"), "done" if read else "open"),
+        (msg("has decided"), answered),
     )

@@ -8,7 +8,7 @@ from flask_babel import gettext
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.correspondence import service as correspondence
 from portal.signoffs import service as signoffs
 from portal.signoffs.service import Extension, RoundView
@@ -18,7 +18,7 @@ from portal.web.jinja.filters import in_language, plain
 _STAMP = "%Y%m%dT%H%M%SZ"
 
 
-def deadlines(session: Session, act: Act) -> str:
+def deadlines(session: Session, act: Actor) -> str:
     """The calendar of a seat: when its open rounds end, and when the demands of its letters are due."""
     events: list[Sequence[str]] = []
     for campaign in campaigns.list_for(session, act):
@@ -30,7 +30,7 @@ def deadlines(session: Session, act: Act) -> str:
     return written(events)
 
 
-def _demands(session: Session, act: Act, campaign_id: str) -> Iterator[tuple[str, ...]]:
+def _demands(session: Session, act: Actor, campaign_id: str) -> Iterator[tuple[str, ...]]:
     """Whole days, of letters that stand. Without the demand's words: calendars are kept by others."""
     for one in correspondence.correspondence(
         session, act, campaign_id=campaign_id, today=act.at.date()
@@ -42,20 +42,27 @@ def _demands(session: Session, act: Act, campaign_id: str) -> Iterator[tuple[str
                     "%(reference)s: demand %(n)s is due", reference=issue.reference, n=demand.number
                 )
                 yield (
-                    "BEGIN:VEVENT", f"UID:{issue.id}-{demand.number}@rensho",
-                    f"DTSTAMP:{issue.reserved_at:{_STAMP}}", f"DTSTART;VALUE=DATE:{demand.deadline:%Y%m%d}",
-                    f"SUMMARY:{_text(said)}", "TRANSP:TRANSPARENT", "END:VEVENT",
-                )  # fmt: skip
+                    "BEGIN:VEVENT",
+                    f"UID:{issue.id}-{demand.number}@rensho",
+                    f"DTSTAMP:{issue.reserved_at:{_STAMP}}",
+                    f"DTSTART;VALUE=DATE:{demand.deadline:%Y%m%d}",
+                    f"SUMMARY:{_text(said)}",
+                    "TRANSP:TRANSPARENT",
+                    "END:VEVENT",
+                )
 
 
 def event(round_: RoundView, moved: Sequence[Extension]) -> tuple[str, ...]:
     """The end of an open round. A later deadline raises the sequence: calendar programs move the event."""
     changed = moved[-1].at if moved else round_.opened_at
     lines = [
-        "BEGIN:VEVENT", f"UID:{round_.id}@rensho", f"DTSTAMP:{changed:{_STAMP}}", f"SEQUENCE:{len(moved)}",
+        "BEGIN:VEVENT",
+        f"UID:{round_.id}@rensho",
+        f"DTSTAMP:{changed:{_STAMP}}",
+        f"SEQUENCE:{len(moved)}",
         f"DTSTART:{round_.deadline:{_STAMP}}",
         f"SUMMARY:{gettext('Sign-off closes')}: {_text(in_language(round_.subject, language()) or '')}",
-    ]  # fmt: skip
+    ]
     if moved:
         said = [
             gettext(

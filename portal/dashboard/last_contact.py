@@ -9,27 +9,27 @@ from typing import Final
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, require_permission
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.dashboard.progress import Board, MemberLine, Progress
+from portal.dashboard.progress import Board, MemberLine, MemberProgress
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.notifications.views import KIND_WORDS
 from portal.signoffs import service as signoffs
 
-PROGRESS_WORDS: Final[Mapping[Progress, tuple[Sentence, str]]] = {
-    Progress.invited: (say("asked"), "plain"),
-    Progress.declined_part: (say("does not take part"), "plain"),
-    Progress.left: (say("has left"), "plain"),
-    Progress.joined: (say("takes part"), "wait"),
-    Progress.works: (say("works given"), "info"),
-    Progress.read: (say("has read"), "info"),
-    Progress.approved: (say("approves"), "good"),
-    Progress.waiting: (say("approves, not counted yet"), "wait"),
-    Progress.reserved: (say("approves with a reservation"), "wait"),
-    Progress.abstained: (say("abstains"), "plain"),
-    Progress.declined: (say("declines"), "bad"),
+PROGRESS_WORDS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
+    MemberProgress.invited: (msg("asked"), "plain"),
+    MemberProgress.declined_part: (msg("does not take part"), "plain"),
+    MemberProgress.left: (msg("has left"), "plain"),
+    MemberProgress.joined: (msg("takes part"), "wait"),
+    MemberProgress.works: (msg("works given"), "info"),
+    MemberProgress.read: (msg("has read"), "info"),
+    MemberProgress.approved: (msg("approves"), "good"),
+    MemberProgress.waiting: (msg("approves, not counted yet"), "wait"),
+    MemberProgress.reserved: (msg("approves with a reservation"), "wait"),
+    MemberProgress.abstained: (msg("abstains"), "plain"),
+    MemberProgress.declined: (msg("declines"), "bad"),
 }
 LOST: Final = frozenset({"bounced", "failed"})
 """States of a message that did not arrive."""
@@ -43,7 +43,7 @@ class Contact:
     """
 
     at: datetime | None
-    what: Sentence
+    what: LazyMessage
     code: str
     """What it was, for machines: a mail's template, else how far the member came."""
     lost: tuple[str, ...] = ()
@@ -51,21 +51,22 @@ class Contact:
 
 
 def contacts(
-    session: Session, act: Act, board: Board, lines: Sequence[MemberLine] | None = None
+    session: Session, act: Actor, board: Board, lines: Sequence[MemberLine] | None = None
 ) -> Mapping[str, Contact]:
     """By member id, for *lines* or else everybody on the board; as many statements for many as for few."""
-    require(act, Permission.board_read)
+    require_permission(act, Permission.board_read)
     lines = board.lines if lines is None else lines
     sent = outbox.latest_of_campaign(session, board.campaign.id, since=board.campaign.created_at)
     seats = members.live_seats_of(session, [line.member_id for line in lines])
     reminded = signoffs.reminders(session, board.round.id) if board.round else {}
     return {
         line.member_id: _contact(
-            line, {one.email: sent[one.id] for one in seats.get(line.member_id, ()) if one.id in sent},
+            line,
+            {one.email: sent[one.id] for one in seats.get(line.member_id, ()) if one.id in sent},
             reminded.get(line.member_id, ()),
         )
         for line in lines
-    }  # fmt: skip
+    }
 
 
 def _contact(
@@ -75,6 +76,6 @@ def _contact(
     newest = max(mails.values(), key=lambda one: one.at, default=None)
     # A receipt follows an act at the same time; what the member did says more.
     if newest is not None and (line.last is None or newest.at > line.last):
-        what = KIND_WORDS.get(newest.template, say("Message"))
+        what = KIND_WORDS.get(newest.template, msg("Message"))
         return Contact(newest.at, what, newest.template, lost, reminders)
     return Contact(line.last, PROGRESS_WORDS[line.did][0], line.did.value, lost, reminders)

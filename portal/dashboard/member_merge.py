@@ -14,17 +14,17 @@ from functools import cached_property
 from sqlalchemy.orm import Session
 
 from portal.campaigns import member_merge
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, NotFound, Stale
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.errors import Conflict, NotFound, StaleDataError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.drafting.discussion import policy
 from portal.identity import service as identity
 from portal.members import member_merge as members_member_merge
 from portal.members import service as registry
-from portal.members.merge_plan import Moving, together
+from portal.members.merge_plan import MergePlan, together
 from portal.signoffs import member_merge as signoffs_member_merge
 from portal.works import member_merge as works_member_merge
 
@@ -35,7 +35,7 @@ class Plan:
 
     kept: registry.MemberView
     twin: registry.MemberView
-    moving: Moving
+    moving: MergePlan
 
     @cached_property
     def digest(self) -> str:
@@ -46,13 +46,13 @@ class Plan:
         )
 
 
-def plan(session: Session, act: Act, *, kept_id: str, twin_id: str) -> Plan:
+def plan(session: Session, act: Actor, *, kept_id: str, twin_id: str) -> Plan:
     """What would happen, for whoever may do it. Raises `NotFound`."""
-    require(act, Permission.member_merge, to_look=True)
+    require_permission(act, Permission.member_merge, to_look=True)
     return _plan(session, act, kept_id, twin_id)
 
 
-def _plan(session: Session, act: Act, kept_id: str, twin_id: str) -> Plan:
+def _plan(session: Session, act: Actor, kept_id: str, twin_id: str) -> Plan:
     kept, twin = registry.member(session, kept_id), registry.member(session, twin_id)
     ids = {"twin_id": twin_id, "kept_id": kept_id}
     pair = members_member_merge.moving(session, **ids)
@@ -64,47 +64,51 @@ def _plan(session: Session, act: Act, kept_id: str, twin_id: str) -> Plan:
         together(
             (
                 pair,
-                Moving(moves=tuple(_sign_in(session, twin_id))),
+                MergePlan(moves=tuple(_sign_in(session, twin_id))),
                 member_merge.moving(session, **ids),
                 works_member_merge.moving(session, act, **ids),
                 signoffs_member_merge.moving(session, twin_id=twin_id),
-                Moving(moves=tuple(_inquiries(session, twin_id))),
-                Moving(moves=tuple(_said(session, twin_id))),
+                MergePlan(moves=tuple(_inquiries(session, twin_id))),
+                MergePlan(moves=tuple(_said(session, twin_id))),
             )
         ),
     )
 
 
-def _sign_in(session: Session, twin_id: str) -> Iterator[Sentence]:
+def _sign_in(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     for one in identity.providers_of(session, twin_id):
-        yield say("Sign-in with the company’s own accounts: %(name)s", name=one.name)
+        yield msg("Sign-in with the company’s own accounts: %(name)s", name=one.name)
 
 
-def _inquiries(session: Session, twin_id: str) -> Iterator[Sentence]:
+def _inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     count = correspondence.count_inquiries(session, twin_id)
     if count:
-        yield say_n("%(n)s inquiry about an output", "%(n)s inquiries about outputs", count)
+        yield msg_plural("%(n)s inquiry about an output", "%(n)s inquiries about outputs", count)
 
 
-def _said(session: Session, twin_id: str) -> Iterator[Sentence]:
+def _said(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     if count := policy.count_said(session, twin_id):
-        yield say_n("%(n)s comment or proposal on a draft", "%(n)s comments and proposals on drafts", count)
+        yield msg_plural(
+            "%(n)s comment or proposal on a draft", "%(n)s comments and proposals on drafts", count
+        )
 
 
-def merge(session: Session, act: Act, *, kept_id: str, twin_id: str, shown: str) -> None:
+def merge(session: Session, act: Actor, *, kept_id: str, twin_id: str, shown: str) -> None:
     """Merge the entry *twin_id* into *kept_id*. It is not undone.
 
-    *shown*: the digest of the plan that was read. Raises `Stale` where it is another now, `Conflict` where
+    *shown*: the digest of the plan that was read. Raises `StaleDataError` where it is another now, `Conflict` where
     something stands against it, `NotFound`. Who opens a vote, invites or merges at the same moment waits.
     """
-    require(act, Permission.member_merge, about=about_of(kept_id, twin_id, shown))
+    require_permission(act, Permission.member_merge, about=step_up_binding(kept_id, twin_id, shown))
     if kept_id == twin_id:
         raise NotFound
     member_merge.hold_all(session, member_ids=(kept_id, twin_id))
     members_member_merge.hold_both(session, twin_id=twin_id, kept_id=kept_id)
     found = _plan(session, act, kept_id, twin_id)
     if found.digest != shown:
-        raise Stale(say("Something about the two entries changed meanwhile. Read again what will happen."))
+        raise StaleDataError(
+            msg("Something about the two entries changed meanwhile. Read again what will happen.")
+        )
     if found.moving.refusals:
         raise Conflict(found.moving.refusals[0])
     ids = {"twin_id": twin_id, "kept_id": kept_id}

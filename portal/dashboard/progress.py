@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -22,11 +22,11 @@ from portal.members import service as members
 from portal.members.names import OrderRule, looked_up_in, ordered
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
-from portal.signoffs.quorum.evaluation import Verdict, Voice
+from portal.signoffs.quorum.evaluation import Verdict, VoteChoice
 from portal.works import service as works
 
 
-class Progress(StrEnum):
+class MemberProgress(StrEnum):
     """How far a member has come in a campaign."""
 
     invited = "invited"
@@ -54,13 +54,13 @@ class MemberLine:
     reading: str
     category: str
     kind: str
-    progress: Progress
+    progress: MemberProgress
     submitted: bool
     works: int
     read_at: datetime | None
     answered_at: datetime | None
     last: datetime | None
-    did: Progress
+    did: MemberProgress
     on_roll: bool
     takes_part: bool | None
 
@@ -87,7 +87,7 @@ class Situation:
 class Sums:
     """The board's lines counted. ``on_roll`` and ``missing`` are by category."""
 
-    progress: Counter[Progress]
+    progress: Counter[MemberProgress]
     categories: tuple[str, ...]
     on_roll: Counter[str]
     missing: Counter[str]
@@ -136,15 +136,15 @@ class Steps:
     """The revision of the letter that the member approved last."""
 
 
-_VOICES: Mapping[Voice, Progress] = {
-    Voice.approve: Progress.approved,
-    Voice.reserve: Progress.reserved,
-    Voice.abstain: Progress.abstained,
-    Voice.decline: Progress.declined,
+_VOICES: Mapping[VoteChoice, MemberProgress] = {
+    VoteChoice.approve: MemberProgress.approved,
+    VoteChoice.reserve: MemberProgress.reserved,
+    VoteChoice.abstain: MemberProgress.abstained,
+    VoteChoice.decline: MemberProgress.declined,
 }
 
 
-def current_letter(session: Session, act: Act, campaign_id: str) -> drafting.LetterView | None:
+def current_letter(session: Session, act: Actor, campaign_id: str) -> drafting.LetterView | None:
     """The letter the campaign is about now: the one on its way through a vote, else the newest.
 
     One that was given up does not count. Whoever begins the next letter does not lose sight of the vote.
@@ -167,9 +167,9 @@ def _is_under_way(session: Session, letter_id: str) -> bool:
     return last.state == "open" or (officers is not None and officers.state != "refused")
 
 
-def situation(session: Session, act: Act, campaign_id: str) -> Situation:
+def situation(session: Session, act: Actor, campaign_id: str) -> Situation:
     """What staff need to know of a campaign to see what is next."""
-    require(act, Permission.board_read)
+    require_permission(act, Permission.board_read)
     campaign = campaigns.get(session, act, campaign_id)
     letter = current_letter(session, act, campaign_id)
     rounds = signoffs.rounds_of(session, letter.id) if letter else ()
@@ -185,7 +185,7 @@ def situation(session: Session, act: Act, campaign_id: str) -> Situation:
     )
 
 
-def board(session: Session, act: Act, campaign_id: str) -> Board:
+def board(session: Session, act: Actor, campaign_id: str) -> Board:
     """Everything about a campaign that staff look at on one page."""
     found = situation(session, act, campaign_id)
     round_, latest = found.round, found.letter.latest if found.letter else None
@@ -197,7 +197,7 @@ def board(session: Session, act: Act, campaign_id: str) -> Board:
     return Board(**vars(found), lines=lines, sums=sums, approvals=approvals)
 
 
-@db.once
+@db.cached_query
 def _lines(
     session: Session,
     campaign_id: str,
@@ -210,7 +210,7 @@ def _lines(
     registry = members.members(session, [one.member_id for one in everyone])
     submissions = works.submissions(session, campaign_id)
     readers = drafting.readers(session, revision_id) if revision_id else {}
-    stand = signoffs.standing(session, *vote) if vote else {}
+    stand = signoffs.current_signoffs(session, *vote) if vote else {}
     waiting = signoffs.waiting(session, *vote) if vote else {}
     on_roll = {line.member_id for line in signoffs.roll(session, vote[0])} if vote else set()
     lines = []
@@ -221,7 +221,7 @@ def _lines(
             stand.get(one.member_id) or waiting.get(one.member_id),
         )
         waits = one.member_id in waiting
-        progress = Progress.waiting if waits else _progress(one, submission is not None, read_at, voice)
+        progress = MemberProgress.waiting if waits else _progress(one, submission is not None, read_at, voice)
         last, did = _last_act(one, submission, read_at, voice)
         lines.append(
             MemberLine(
@@ -249,13 +249,13 @@ def _last_act(
     submission: works.SubmissionView | None,
     read_at: datetime | None,
     voice: signoffs.SignoffView | None,
-) -> tuple[datetime | None, Progress]:
+) -> tuple[datetime | None, MemberProgress]:
     """When the member last did something in the campaign, and what."""
     said = _progress(one, False, None, None)
     acts = [
         (one.answered_at, said),
-        (submission.submitted_at if submission else None, Progress.works),
-        (read_at, Progress.read),
+        (submission.submitted_at if submission else None, MemberProgress.works),
+        (read_at, MemberProgress.read),
         (voice.at if voice else None, _VOICES[voice.voice] if voice and voice.voice else said),
     ]
     known = [(at, did) for at, did in reversed(acts) if at is not None]  # of two at once, the later step
@@ -264,19 +264,21 @@ def _last_act(
 
 def _progress(
     one: campaigns.Participant, submitted: bool, read_at: datetime | None, voice: signoffs.SignoffView | None
-) -> Progress:
+) -> MemberProgress:
     if voice is not None and voice.voice is not None:
         return _VOICES[voice.voice]
     if one.state != "joined":
-        return {"invited": Progress.invited, "declined": Progress.declined_part}.get(one.state, Progress.left)
+        return {"invited": MemberProgress.invited, "declined": MemberProgress.declined_part}.get(
+            one.state, MemberProgress.left
+        )
     if read_at is not None:
-        return Progress.read
-    return Progress.works if submitted else Progress.joined
+        return MemberProgress.read
+    return MemberProgress.works if submitted else MemberProgress.joined
 
 
-def steps(session: Session, act: Act, campaign_id: str) -> Steps:
+def steps(session: Session, act: Actor, campaign_id: str) -> Steps:
     """What is asked of the acting member in a campaign; `NotFound` where it was not asked to take part."""
-    require(act, Permission.steps_read)
+    require_permission(act, Permission.steps_read)
     if act.member_id is None:
         raise NotFound
     campaign = campaigns.get(session, act, campaign_id)

@@ -12,8 +12,8 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, require
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, require_permission
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import Words
 from portal.core.permissions import Permission
 from portal.drafting import search as drafting_search
@@ -83,36 +83,40 @@ class Results:
     instead: tuple[Mapping[str, str], ...]
 
 
-def trouble(text: str) -> Sentence | None:
+def trouble(text: str) -> LazyMessage | None:
     """Why nothing is looked for, or None. *text* is stripped and not empty."""
     if len(text) > LONGEST:
-        return say("Search for at most %(most)s characters.", most=LONGEST)
+        return msg("Search for at most %(most)s characters.", most=LONGEST)
     words = normalization.asked(text)
     if not words:
-        return say("Type a letter or a digit; signs alone are not searched for.")
+        return msg("Type a letter or a digit; signs alone are not searched for.")
     written = [word[0] for word in words]
     if all(len(one) == 1 for one in written) and not any(bigram_index.is_kanji(one) for one in written):
-        return say("Type at least two letters, or one kanji.")
+        return msg("Type at least two letters, or one kanji.")
     return None
 
 
 def search(
-    session: Session, act: Act, *, text: str, kind: Kind | None = None, page: int = 1, few: int = FEW
+    session: Session, act: Actor, *, text: str, kind: Kind | None = None, page: int = 1, few: int = FEW
 ) -> Results:
     """What the act's seat may see of what has *text* in it: *few* of each kind, or a page of one *kind*."""
-    require(act, Permission.search_use)
+    require_permission(act, Permission.search_use)
     words = normalization.asked(text)
     first, number = (0, few) if kind is None else ((page - 1) * PAGE, PAGE)
     finders: dict[Kind, Finder] = {
-        Kind.campaigns: _campaigns, Kind.letters: _letters, Kind.members: _members, Kind.people: _people,
-        Kind.works: _works, Kind.exhibits: _exhibits,
-    }  # fmt: skip
+        Kind.campaigns: _campaigns,
+        Kind.letters: _letters,
+        Kind.members: _members,
+        Kind.people: _people,
+        Kind.works: _works,
+        Kind.exhibits: _exhibits,
+    }
     groups = [finders[one](session, act, words, first, number) for one in Kind if kind in {None, one}]
     full = tuple(group for group in groups if group.found)
     return Results(words, full, () if full or kind else _alike(session, act, text))
 
 
-Finder = Callable[[Session, Act, Words, int, int], Group]
+Finder = Callable[[Session, Actor, Words, int, int], Group]
 
 
 # --- the kinds ------------------------------------------------------------------------------------
@@ -125,11 +129,11 @@ def _near(kept: Mapping[str, str], words: Words) -> list[str]:
     )
 
 
-def _titles(session: Session, act: Act) -> dict[str, Mapping[str, str]]:
+def _titles(session: Session, act: Actor) -> dict[str, Mapping[str, str]]:
     return {one.id: one.title for one in campaigns.list_for(session, act)}
 
 
-def _campaigns(session: Session, act: Act, words: Words, first: int, number: int) -> Group:
+def _campaigns(session: Session, act: Actor, words: Words, first: int, number: int) -> Group:
     found = campaigns.find(session, act, words=words)
     views = {view.id: view for view, _ in found}
     order = _near({view.id: kept for view, kept in found}, words)
@@ -137,7 +141,7 @@ def _campaigns(session: Session, act: Act, words: Words, first: int, number: int
     return Group(Kind.campaigns, hits, len(found), more=False, campaigns={}, companies={})
 
 
-def _letters(session: Session, act: Act, words: Words, first: int, number: int) -> Group:
+def _letters(session: Session, act: Actor, words: Words, first: int, number: int) -> Group:
     issues = {one.letter_id: one for one in letters.references(session, act)}
     hits: dict[str, LetterHit] = {}
     kept: dict[str, str] = {}
@@ -153,7 +157,7 @@ def _letters(session: Session, act: Act, words: Words, first: int, number: int) 
     )
 
 
-def _members(session: Session, act: Act, words: Words, first: int, number: int) -> Group:
+def _members(session: Session, act: Actor, words: Words, first: int, number: int) -> Group:
     kept = members.find_members(session, act, words=words)
     order = _near(kept, words)[first : first + number]
     views = members.members(session, order)
@@ -161,7 +165,7 @@ def _members(session: Session, act: Act, words: Words, first: int, number: int) 
     return Group(Kind.members, hits, len(kept), more=False, campaigns={}, companies={})
 
 
-def _people(session: Session, act: Act, words: Words, first: int, number: int) -> Group:
+def _people(session: Session, act: Actor, words: Words, first: int, number: int) -> Group:
     kept = members.find_people(session, act, words=words)
     order = _near(kept, words)[first : first + number]
     seats = members.seats_of_people(session, act, person_ids=order)
@@ -171,14 +175,14 @@ def _people(session: Session, act: Act, words: Words, first: int, number: int) -
     return Group(Kind.people, hits, len(kept), more=False, campaigns={}, companies={})
 
 
-def _works(session: Session, act: Act, words: Words, first: int, number: int) -> Group:
+def _works(session: Session, act: Actor, words: Words, first: int, number: int) -> Group:
     found = works.find_works(session, act, words=words, first=first, number=number)
     titles = _titles(session, act) if found.works else {}
     companies = members.member_names(session, {one.member_id for one in found.works})
     return Group(Kind.works, found.works, found.found, found.more, titles, companies)
 
 
-def _exhibits(session: Session, act: Act, words: Words, first: int, number: int) -> Group:
+def _exhibits(session: Session, act: Actor, words: Words, first: int, number: int) -> Group:
     found = {one.id: one for one in evidence.find(session, act, words=words)}
     order = _near({key: evidence.kept_of(one) for key, one in found.items()}, words)[first : first + number]
     titles = _titles(session, act) if order else {}
@@ -189,7 +193,7 @@ def _exhibits(session: Session, act: Act, words: Words, first: int, number: int)
 # --- where nothing is found -----------------------------------------------------------------------
 
 
-def _alike(session: Session, act: Act, text: str) -> tuple[Mapping[str, str], ...]:
+def _alike(session: Session, act: Actor, text: str) -> tuple[Mapping[str, str], ...]:
     """Names of members, campaigns and people that the reader may see and that are spelt like *text*."""
     kept: dict[tuple[Kind, str], str] = {}
     kept |= {(Kind.members, key): one for key, one in members.find_members(session, act, words=()).items()}

@@ -11,8 +11,8 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.service import CampaignView, Participant
-from portal.core.actor import Act, require
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
 from portal.dashboard import progress
@@ -70,9 +70,9 @@ class Figures:
     happenings: tuple[Happening, ...]
 
 
-def gather(session: Session, act: Act, campaign_id: str) -> Figures:
+def gather(session: Session, act: Actor, campaign_id: str) -> Figures:
     """Everything that staff look at as pictures. Raises `NotFound`."""
-    require(act, Permission.board_read)
+    require_permission(act, Permission.board_read)
     campaign = campaigns.get(session, act, campaign_id)
     letter = progress.current_letter(session, act, campaign_id)
     rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
@@ -93,7 +93,7 @@ def gather(session: Session, act: Act, campaign_id: str) -> Figures:
     )
 
 
-def vote(session: Session, act: Act, round_: signoffs.RoundView) -> Vote:
+def vote(session: Session, act: Actor, round_: signoffs.RoundView) -> Vote:
     """How the round stands and came to stand so. Access is the caller's."""
     verdict, best = tally.prospects(session, round_.id, act.at)
     return Vote(round_, verdict, best, tally.course(session, round_.id, act.at))
@@ -101,13 +101,13 @@ def vote(session: Session, act: Act, round_: signoffs.RoundView) -> Vote:
 
 def _categories(
     session: Session,
-    act: Act,
+    act: Actor,
     asked: Iterable[Participant],
     registry: Mapping[str, members.RollMember],
     round_: signoffs.RoundView | None,
 ) -> tuple[CategoryLine, ...]:
     """Everybody asked, by the category it has on the roll, else in the registry; largest category first."""
-    stand = tally.standing(session, round_.id, act.at) if round_ else {}
+    stand = tally.current_signoffs(session, round_.id, act.at) if round_ else {}
     frozen = {line.member_id: line.category for line in signoffs.roll(session, round_.id)} if round_ else {}
     counts: dict[str, Counter[str]] = {}
     for one in asked:
@@ -131,7 +131,7 @@ def _categories(
 
 def _happenings(
     session: Session,
-    act: Act,
+    act: Actor,
     campaign: CampaignView,
     asked: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
@@ -147,17 +147,17 @@ def _happenings(
 
 def _of_issue(issue: letters.IssueView) -> Iterator[Happening]:
     if issue.sealed_at:
-        yield Happening(issue.sealed_at, say("%(reference)s issued", reference=issue.reference))
+        yield Happening(issue.sealed_at, msg("%(reference)s issued", reference=issue.reference))
     if issue.published_at:
-        yield Happening(issue.published_at, say("%(reference)s published", reference=issue.reference))
+        yield Happening(issue.published_at, msg("%(reference)s published", reference=issue.reference))
 
 
 def _of_correspondence(one: correspondence.IssueCorrespondence) -> Iterator[Happening]:
     reference = one.issue.reference
     for delivery in one.deliveries:
         if delivery.dispatched_at:
-            yield Happening(delivery.dispatched_at, say("%(reference)s sent", reference=reference))
+            yield Happening(delivery.dispatched_at, msg("%(reference)s sent", reference=reference))
         if delivery.confirmed_at:
-            yield Happening(delivery.confirmed_at, say("%(reference)s delivered", reference=reference))
+            yield Happening(delivery.confirmed_at, msg("%(reference)s delivered", reference=reference))
     for response in one.responses:
-        yield Happening(response.received_at, say("%(reference)s answered", reference=reference))
+        yield Happening(response.received_at, msg("%(reference)s answered", reference=reference))

@@ -13,7 +13,7 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import Forbidden, NotFound
 from portal.correspondence import service as correspondence
 from portal.drafting import service as drafting
@@ -27,14 +27,14 @@ from portal.signoffs.offline import service as offline
 Parts = Mapping[str, Any]
 
 
-def _own_reservation(session: Session, act: Act, parts: Parts) -> None:
+def _own_reservation(session: Session, act: Actor, parts: Parts) -> None:
     ballot = signoffs.ballot(session, act, round_id=parts["round_id"])
     found = [one.reservation.id for one in ballot.acts if one.reservation is not None]
     if parts["reservation_id"] not in found:
         raise NotFound
 
 
-_LOOKS: Final[Mapping[str, Callable[[Session, Act, Parts], object]]] = {
+_LOOKS: Final[Mapping[str, Callable[[Session, Actor, Parts], object]]] = {
     "campaign_id": lambda s, act, at: campaigns.get(s, act, at["campaign_id"]),
     "member_id": lambda s, act, at: members.get_member(s, act, member_id=at["member_id"]),
     "seat_id": lambda s, act, at: members.get_seat(s, act, seat_id=at["seat_id"]),
@@ -55,7 +55,7 @@ _LOOKS: Final[Mapping[str, Callable[[Session, Act, Parts], object]]] = {
 """How each part of an address is looked at, by the rights of whoever asks; others are seen by nobody."""
 
 
-def sees(session: Session, act: Act, *, parts: Parts) -> bool:
+def sees(session: Session, act: Actor, *, parts: Parts) -> bool:
     """Whether the act could look at everything that the *parts* of an address name."""
     named = [name for name in parts if name.endswith("_id")]
     try:

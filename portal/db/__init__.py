@@ -12,7 +12,7 @@ from portal.db.columns import KEPT, PASSING, Base, Digest, Id, Instant, Json, ap
 from portal.db.engines import Database, Limits, current, use
 from portal.db.locks import hold, in_turn, lock, share
 from portal.db.migrations import is_at_head, is_behind, is_known, migrate, revision_of, take_your_time
-from portal.db.sessions import Reading, once, time_of
+from portal.db.sessions import Reading, cached_query, time_of
 from portal.db.statements import (
     bulk_copy,
     bulk_insert,
@@ -38,10 +38,49 @@ from portal.db.transactions import (
 )
 
 __all__ = [
-    "KEPT", "PASSING", "Base", "Database", "Digest", "Id", "Instant", "Json", "Limits", "Reading",
-    "append_only", "before_commit", "bulk_copy", "bulk_insert", "choice", "clock", "current", "first",
-    "has_committed", "hold", "holds", "in_turn", "insert", "insert_new", "is_at_head", "is_behind",
-    "is_known", "json_field", "lock", "look_again", "migrate", "once", "one_page", "prepared", "read",
-    "revision_of", "row", "rows", "run", "share", "take_your_time", "time_of", "transaction", "use",
+    "KEPT",
+    "PASSING",
+    "Base",
+    "Database",
+    "Digest",
+    "Id",
+    "Instant",
+    "Json",
+    "Limits",
+    "Reading",
+    "append_only",
+    "before_commit",
+    "bulk_copy",
+    "bulk_insert",
+    "cached_query",
+    "choice",
+    "clock",
+    "current",
+    "first",
+    "has_committed",
+    "hold",
+    "holds",
+    "in_turn",
+    "insert",
+    "insert_new",
+    "is_at_head",
+    "is_behind",
+    "is_known",
+    "json_field",
+    "lock",
+    "look_again",
+    "migrate",
+    "one_page",
+    "prepared",
+    "read",
+    "revision_of",
+    "row",
+    "rows",
+    "run",
+    "share",
+    "take_your_time",
+    "time_of",
+    "transaction",
+    "use",
     "watch",
-]  # fmt: skip
+]

@@ -59,8 +59,11 @@ _POOL: Final[Mapping[str, Any]] = {"pool_size": 8, "max_overflow": 40, "pool_use
 """The connection that was used last is used next: it has the plans, and the answers of the last page."""
 
 _LOST_LINE: Final = {
-    "keepalives_idle": 3, "keepalives_interval": 1, "keepalives_count": 4, "tcp_user_timeout": 7_000,
-}  # fmt: skip
+    "keepalives_idle": 3,
+    "keepalives_interval": 1,
+    "keepalives_count": 4,
+    "tcp_user_timeout": 7_000,
+}
 """In libpq's words: a server that fell silent is given up after 7 seconds, not after a quarter of an hour or
 more; one that only takes long still answers the probes. `Limits.sql` has the server do the same: a node
 that is gone may hold the head of the log, for which all writers wait."""

@@ -63,7 +63,7 @@ class Reading(Session):
                     self.commit()
 
 
-def once(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
+def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
     """*query*, asked once in a `Reading` for the same (hashable) arguments.
 
     Its answer may reach the next page, of anybody: so it depends on rows and arguments alone, not on the time

@@ -19,7 +19,7 @@ from sqlalchemy.sql.functions import FunctionElement
 
 from portal.db.columns import Base
 from portal.db.compiled import Compiled, failure
-from portal.db.sessions import Reading, is_sqlite, once
+from portal.db.sessions import Reading, cached_query, is_sqlite
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -64,7 +64,7 @@ def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     Putting a statement together and keeping track of its rows take several times as long as the database.
     So *build* is called once, with placeholders for its arguments, and the rows have their model's columns
     but cannot be changed. Arguments are given by position; a tuple of ids is for ``IN``, and an empty one
-    finds nothing. It is asked `once`, unless one of them is a time.
+    finds nothing. It is asked `cached_query`, unless one of them is a time.
     """
     names = tuple(inspect.signature(build).parameters)
     for_many = cache(lambda: build(*map(sa.bindparam, names)))
@@ -85,7 +85,7 @@ def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
                 values, places[number] = values | each, tuple(each)
         return rows_of(session, for_few, tuple(places), values)
 
-    remembered = once(afresh)
+    remembered = cached_query(afresh)
 
     def ask(session: Session, *given: Any) -> Sequence[Any]:
         if () in given:
@@ -110,10 +110,12 @@ def rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> S
 def _by_keys(table: sa.FromClause, count: int) -> sa.Executable:
     """Not ``(a, b) IN …``, for which SQLite reads the whole table; nor OR, for which PostgreSQL may."""
     parts = list(enumerate(table.primary_key))
-    return sa.union_all(*(
-        table.select().where(*(column == sa.bindparam(f"key_{n}_{place}") for place, column in parts))
-        for n in range(count)
-    ))  # fmt: skip
+    return sa.union_all(
+        *(
+            table.select().where(*(column == sa.bindparam(f"key_{n}_{place}") for place, column in parts))
+            for n in range(count)
+        )
+    )
 
 
 def first(rows: Sequence[T]) -> T | None:
@@ -121,7 +123,7 @@ def first(rows: Sequence[T]) -> T | None:
     return rows[0] if rows else None
 
 
-@once
+@cached_query
 def _with_key(session: Session, table: sa.FromClause, key: tuple[Any, ...]) -> Sequence[Any]:
     return rows_of(session, by_key, (table,), keyed(table, key))
 

@@ -12,9 +12,9 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, OperationalError
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.core.errors import Busy, Conflict, Refused, Unreachable
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import Busy, Conflict, PortalError, Unreachable
+from portal.core.i18n.messages import msg
 from portal.db.engines import Database, current
 from portal.db.sessions import TIME, Reading
 
@@ -37,7 +37,7 @@ _DEMOTED = (
 )
 _SQLITE_LOCKED = "database is locked"
 _DISK_FULL = "53100"
-_NO_ROOM = say(
+_NO_ROOM = msg(
     "The portal has no room to save anything at this moment. Nothing was changed and nothing is lost: "
     "please tell the association, and try again later."
 )
@@ -103,7 +103,7 @@ def _require_standby(session: Session, database: Database) -> None:
     session.connection()
     if database.lacks_standby:
         raise Busy(
-            say(
+            msg(
                 "The second copy of the portal’s database does not answer, so nothing can be saved safely. "
                 "Nothing was changed and nothing is lost: please try again later."
             )
@@ -136,7 +136,9 @@ def has_committed(request_id: str) -> bool:
     return _committed.get() == request_id
 
 
-def run(use_case: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args: P.args, **kw: P.kwargs) -> T:
+def run(
+    use_case: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
+) -> T:
     """Carry out *use_case* in one write transaction; try once more if it lost a race.
 
     Raises what the use case raises, `Conflict` where the second try is lost too, and `Busy` where the
@@ -147,7 +149,7 @@ def run(use_case: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args:
         answer = _run(use_case, act, *args, **kw)
         outcome = "done"
         _committed.set(act.request_id)
-    except Refused as refused:
+    except PortalError as refused:
         outcome = refused.code
         raise
     finally:
@@ -157,7 +159,7 @@ def run(use_case: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args:
 
 
 def _run(
-    use_case: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args: P.args, **kw: P.kwargs
+    use_case: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     try:
         with transaction() as session:
@@ -176,7 +178,7 @@ def _run(
         if _SQLITE_LOCKED in str(error.orig):
             raise Busy from error
         raise Conflict(
-            say("Somebody else did something to the same thing at this moment. Load the page again.")
+            msg("Somebody else did something to the same thing at this moment. Load the page again.")
         ) from error
 
 
@@ -232,7 +234,9 @@ def look_again() -> None:
         page.end()
 
 
-def read(query: Callable[Concatenate[Session, Act, P], T], act: Act, /, *args: P.args, **kw: P.kwargs) -> T:
+def read(
+    query: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
+) -> T:
     """Answer *query* in one read-only transaction: its own, or that of `one_page`."""
     page = _page.get()
     with _in_time(writing=False), page.reading() if page else _reading() as session:

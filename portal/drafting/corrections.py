@@ -10,8 +10,8 @@ from collections.abc import Mapping
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.core.errors import Invalid
+from portal.core.actor import Actor
+from portal.core.errors import ValidationError
 from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.models import RevisionKind, WorkingText
@@ -29,27 +29,32 @@ def editable(session: Session, revision_id: str) -> dict[str, str]:
 def corrected(session: Session, revision_id: str, texts: Mapping[str, str]) -> Document:
     """The revision with these *texts* in place of its own; a passage that goes on keeps its id.
 
-    Raises `Invalid` with every problem that keeps the text from publication.
+    Raises `ValidationError` with every problem that keeps the text from publication.
     """
     old = service.revision_of(session, revision_id).document
     sources = {**editable(session, revision_id), **texts}
     return _with_ids(old, {one: sources[one] for one in old.languages})
 
 
-def ask_counsel(session: Session, act: Act, *, letter_id: str, document: Document) -> None:
+def ask_counsel(session: Session, act: Actor, *, letter_id: str, document: Document) -> None:
     """Counsel looks at words of the corrected text that could touch competition law, as at every other."""
     letter = service.letter_of(session, letter_id)
     service.require_own_text(letter)
     campaign_id = letter.campaign_id
     for language, text in holds.texts_of(document):
         holds.hold(
-            session, act, kind=holds.LETTER, thing_id=letter_id, campaign_id=campaign_id, text=text,
+            session,
+            act,
+            kind=holds.LETTER,
+            thing_id=letter_id,
+            campaign_id=campaign_id,
+            text=text,
             language=language,
-        )  # fmt: skip
+        )
 
 
 def publish(
-    session: Session, act: Act, *, letter_id: str, document: Document, note: str
+    session: Session, act: Actor, *, letter_id: str, document: Document, note: str
 ) -> service.RevisionView:
     """The corrected text as the next revision; the working copy follows, unless somebody went on there.
 
@@ -63,13 +68,13 @@ def publish(
     return service.add_revision(session, act, view, document, note=note, kind=RevisionKind.editorial)
 
 
-def _carry_over(session: Session, act: Act, letter_id: str, old: Document, new: Document) -> None:
+def _carry_over(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:
     """Else the next revision would quietly bring the slip back."""
     rows = session.scalars(sa.select(WorkingText).where(WorkingText.letter_id == letter_id)).all()
     try:
         if _with_ids(old, {row.language: row.text for row in rows}).digest != old.digest:
             return
-    except Invalid:  # somebody is in the middle of another text
+    except ValidationError:  # somebody is in the middle of another text
         return
     for row in rows:
         row.text, row.version = plain_text.write(new, row.language), row.version + 1

@@ -7,59 +7,59 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from portal.core import normalization
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Tone
 from portal.drafting.composition.clauses import JURISDICTIONS, Clause, Purpose, State
 from portal.drafting.composition.library import Entry
-from portal.web.components.tables import Choice, Column, Slice, Spec, Wanted, arranged
+from portal.web.components.tables import Choice, Column, Slice, Spec, TableQuery, arranged
 
-PURPOSE_WORDS: Final[Mapping[Purpose, Sentence]] = {
-    Purpose.subject: say("Subject of the letter"),
-    Purpose.standing: say("Who writes"),
-    Purpose.trigger: say("What was released"),
-    Purpose.capture: say("About the exhibits"),
-    Purpose.belief: say("What is only believed"),
-    Purpose.finding: say("What follows from the facts"),
-    Purpose.law: say("The legal position"),
-    Purpose.frame: say("Answer to an argument"),
-    Purpose.demands: say("Before the demands"),
-    Purpose.demand: say("Demand"),
-    Purpose.talks: say("Readiness to talk"),
-    Purpose.rights: say("Reservation of rights"),
+PURPOSE_WORDS: Final[Mapping[Purpose, LazyMessage]] = {
+    Purpose.subject: msg("Subject of the letter"),
+    Purpose.standing: msg("Who writes"),
+    Purpose.trigger: msg("What was released"),
+    Purpose.capture: msg("About the exhibits"),
+    Purpose.belief: msg("What is only believed"),
+    Purpose.finding: msg("What follows from the facts"),
+    Purpose.law: msg("The legal position"),
+    Purpose.frame: msg("Answer to an argument"),
+    Purpose.demands: msg("Before the demands"),
+    Purpose.demand: msg("Demand"),
+    Purpose.talks: msg("Readiness to talk"),
+    Purpose.rights: msg("Reservation of rights"),
 }
-JURISDICTION_WORDS: Final[Mapping[str, Sentence]] = {
-    "any": say("any country"),
-    "jp": say("Japan"),
-    "eu": say("European Union"),
-    "uk": say("United Kingdom"),
-    "us": say("United States"),
+JURISDICTION_WORDS: Final[Mapping[str, LazyMessage]] = {
+    "any": msg("any country"),
+    "jp": msg("Japan"),
+    "eu": msg("European Union"),
+    "uk": msg("United Kingdom"),
+    "us": msg("United States"),
 }
-STATE_WORDS: Final[Mapping[State, tuple[Sentence, str]]] = {
-    State.verified: (say("verified"), "good"),
-    State.released: (say("released by counsel"), "info"),
-    State.unverified: (say("not verified"), "wait"),
+STATE_WORDS: Final[Mapping[State, tuple[LazyMessage, str]]] = {
+    State.verified: (msg("verified"), "good"),
+    State.released: (msg("released by counsel"), "info"),
+    State.unverified: (msg("not verified"), "wait"),
 }
-TONE_WORDS: Final[Mapping[Tone, Sentence]] = {
-    Tone.request: say("Letter of request"),
-    Tone.notice: say("Formal notice"),
-    Tone.warning: say("Letter of warning"),
+TONE_WORDS: Final[Mapping[Tone, LazyMessage]] = {
+    Tone.request: msg("Letter of request"),
+    Tone.notice: msg("Formal notice"),
+    Tone.warning: msg("Letter of warning"),
 }
 SPEC: Final = Spec(
     columns=(
-        Column("clause", say("Clause")),
-        Column("text", say("Text"), sorts=False),
-        Column("purpose", say("Purpose")),
-        Column("law", say("Law of")),
-        Column("state", say("State")),
-        Column("checked", say("Checked"), falls=True),
+        Column("clause", msg("Clause")),
+        Column("text", msg("Text"), sorts=False),
+        Column("purpose", msg("Purpose")),
+        Column("law", msg("Law of")),
+        Column("state", msg("State")),
+        Column("checked", msg("Checked"), falls=True),
     ),
     sort="purpose",
     choices=(
-        Choice("under", say("Law of"), tuple(JURISDICTION_WORDS.items())),
-        Choice("purpose", say("Purpose"), tuple((one.value, word) for one, word in PURPOSE_WORDS.items())),
-        Choice("state", say("State"), tuple((one.value, word) for one, (word, _) in STATE_WORDS.items())),
+        Choice("under", msg("Law of"), tuple(JURISDICTION_WORDS.items())),
+        Choice("purpose", msg("Purpose"), tuple((one.value, word) for one, word in PURPOSE_WORDS.items())),
+        Choice("state", msg("State"), tuple((one.value, word) for one, (word, _) in STATE_WORDS.items())),
     ),
-    text=say("Search texts and provisions"),
+    text=msg("Search texts and provisions"),
     size=100,
 )
 _PURPOSES: Final = tuple(Purpose)
@@ -76,7 +76,7 @@ def beginning(text: str) -> str:
     return re.split(r"(?<=。)(?!）)|(?<=[a-z]{2}\.|[a-z]\}\.) (?=[A-Z])", text, maxsplit=1)[0]
 
 
-def shown(wanted: Wanted, entries: Sequence[Entry]) -> Slice[Entry]:
+def shown(wanted: TableQuery, entries: Sequence[Entry]) -> Slice[Entry]:
     """The page of *entries* that is asked for; those alike are in the order of the letter."""
     words = normalization.asked(wanted.text)
     found = [

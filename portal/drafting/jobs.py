@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.drafting.docx.staging import Waiting
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.lib.storage.store import FileStore
@@ -13,7 +13,7 @@ from portal.lib.storage.store import FileStore
 def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
     uploads, hour = Waiting(temp_files), timedelta(hours=1)
 
-    def delete_expired(act: Act) -> None:
+    def delete_expired(act: Actor) -> None:
         uploads.sweep(act)
 
     jobs.add_periodic(

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.models import Editor
 
@@ -26,12 +26,12 @@ class Beside:
     seen_at: datetime
 
 
-def present(session: Session, act: Act, *, letter_id: str) -> tuple[Beside, ...]:
+def present(session: Session, act: Actor, *, letter_id: str) -> tuple[Beside, ...]:
     """Note that the acting person has the working copy open; who else has, whoever came last first.
 
     Like a session's last-seen it is noted by a GET, is in no log, and is gone after some minutes.
     """
-    require(act, Permission.text_edit)
+    require_permission(act, Permission.text_edit)
     session.execute(sa.delete(Editor).where(Editor.seen_at < act.at - OPEN_FOR))
     mine = db.insert(session, Editor).values(
         letter_id=letter_id, person_id=act.person_id, name=act.person_name, seen_at=act.at

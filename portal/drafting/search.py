@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.models import Letter, Revision
 
@@ -28,12 +28,12 @@ class LetterTitle:
     abandoned: bool
 
 
-def titles(session: Session, act: Act) -> tuple[LetterTitle, ...]:
+def titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
     """The letters of all campaigns that `letters_of` would give, newest first, in two statements.
 
     The texts of revisions stay in the database; there may be hundreds, each of many pages.
     """
-    require(act, Permission.letter_read)
+    require_permission(act, Permission.letter_read)
     newest = (
         sa.select(Revision.letter_id, sa.func.max(Revision.number).label("number"))
         .group_by(Revision.letter_id)
@@ -59,8 +59,12 @@ def titles(session: Session, act: Act) -> tuple[LetterTitle, ...]:
         query = query.where(Letter.campaign_id.in_(joined), Revision.number.is_not(None))
     return tuple(
         LetterTitle(
-            letter_id, campaign_id, number, json.loads(text) if text else brief["title"], revision or 0,
+            letter_id,
+            campaign_id,
+            number,
+            json.loads(text) if text else brief["title"],
+            revision or 0,
             abandoned_at is not None,
         )
         for letter_id, campaign_id, number, abandoned_at, brief, revision, text in session.execute(query)
-    )  # fmt: skip
+    )

@@ -13,9 +13,9 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting.antitrust import holds
@@ -34,15 +34,15 @@ MAX_NOTE: Final = 2_000
 Text = Mapping[str, str]
 
 
-class StaleText(Stale):
+class StaleText(StaleDataError):
     """Somebody saved the same language meanwhile; nothing is overwritten and both texts are at hand."""
 
     def __init__(self, language: str, theirs: WorkingCopyText, yours: str) -> None:
         super().__init__(
-            say(
+            msg(
                 "%(name)s saved this text while you were editing it. Nothing was overwritten, and what you"
                 " wrote is still here.",
-                name=theirs.saved_by_name or say("Somebody else"),
+                name=theirs.saved_by_name or msg("Somebody else"),
             )
         )
         self.language, self.theirs, self.yours = language, theirs, yours
@@ -127,13 +127,13 @@ class WorkingCopyText:
 
 
 def create_letter(
-    session: Session, act: Act, *, campaign_id: str, brief: briefs.Brief | Mapping[str, Any]
+    session: Session, act: Actor, *, campaign_id: str, brief: briefs.Brief | Mapping[str, Any]
 ) -> LetterView:
     """A new letter of the campaign, its working copy composed from *brief* (a `Brief` or its JSON).
 
-    Raises `Invalid` for a bad brief or where the clause library cannot answer it.
+    Raises `ValidationError` for a bad brief or where the clause library cannot answer it.
     """
-    require(act, Permission.letter_create)
+    require_permission(act, Permission.letter_create)
     campaigns.get(session, act, campaign_id)
     if not isinstance(brief, briefs.Brief):
         brief = briefs.from_json(brief)
@@ -144,7 +144,7 @@ def create_letter(
 
 def add_letter(
     session: Session,
-    act: Act,
+    act: Actor,
     campaign_id: str,
     brief: briefs.Brief,
     document: Document,
@@ -184,9 +184,9 @@ def add_letter(
     return _view(session, letter)
 
 
-def letters_of(session: Session, act: Act, *, campaign_id: str) -> tuple[LetterView, ...]:
+def letters_of(session: Session, act: Actor, *, campaign_id: str) -> tuple[LetterView, ...]:
     """The campaign's letters, newest first; for a member those with a revision, once it has joined."""
-    require(act, Permission.letter_read)
+    require_permission(act, Permission.letter_read)
     campaigns.get(session, act, campaign_id)
     if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
         return ()
@@ -199,9 +199,9 @@ def _of_campaign(campaign_id: str) -> sa.Select[Letter]:
     return sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())
 
 
-def letter(session: Session, act: Act, *, letter_id: str) -> LetterView:
+def letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
     """One letter; for a member that takes part, from its first revision on. Raises `NotFound`."""
-    require(act, Permission.letter_read)
+    require_permission(act, Permission.letter_read)
     row = db.row(session, Letter, letter_id)
     if row is None:
         raise NotFound
@@ -212,13 +212,13 @@ def letter(session: Session, act: Act, *, letter_id: str) -> LetterView:
     return view
 
 
-def abandon(session: Session, act: Act, *, letter_id: str) -> None:
+def abandon(session: Session, act: Actor, *, letter_id: str) -> None:
     """Give the letter up. The rooms above refuse to open a round on it or to issue it from then on.
 
     Whether it is issued already is known above this room only: from a page the way in is
     `portal.signoffs.service.abandon_letter`.
     """
-    require(act, Permission.letter_abandon)
+    require_permission(act, Permission.letter_abandon)
     row = db.lock(session, Letter, letter_id)
     if row.abandoned_at is None:
         row.abandoned_at = act.at
@@ -230,7 +230,7 @@ def hold(session: Session, letter_id: str) -> LetterView:
     return _view(session, db.lock(session, Letter, letter_id))
 
 
-@db.once
+@db.cached_query
 def letter_of(session: Session, letter_id: str) -> LetterView:
     """The letter, for other rooms (no access check)."""
     row = db.row(session, Letter, letter_id)
@@ -259,20 +259,20 @@ def published(session: Session, letter_id: str, revision_id: str) -> Published:
 # --- the working copy -----------------------------------------------------------------------------
 
 
-def working_copy(session: Session, act: Act, *, letter_id: str) -> dict[str, WorkingCopyText]:
+def working_copy(session: Session, act: Actor, *, letter_id: str) -> dict[str, WorkingCopyText]:
     """The working copy by language, in the letter's order."""
-    require(act, Permission.text_edit)
+    require_permission(act, Permission.text_edit)
     return _working_copy(session, letter_of(session, letter_id))
 
 
 def save_texts(
-    session: Session, act: Act, *, letter_id: str, texts: Mapping[str, str], versions: Mapping[str, int]
+    session: Session, act: Actor, *, letter_id: str, texts: Mapping[str, str], versions: Mapping[str, int]
 ) -> dict[str, WorkingCopyText]:
     """Save the languages whose text is another one now; *versions* are those the editor began from.
 
     Raises `StaleText` where a language was saved by somebody else in between: then nothing is saved.
     """
-    require(act, Permission.text_edit)
+    require_permission(act, Permission.text_edit)
     row = db.lock(session, Letter, letter_id)
     view = _view(session, row)
     require_alive(view)
@@ -284,11 +284,11 @@ def save_texts(
         if versions.get(language) != theirs.version:
             raise StaleText(language, theirs, mine)
         if len(mine) > plain_text.MAX_SOURCE:
-            raise Invalid(
+            raise ValidationError(
                 [
-                    Problem(
+                    FieldError(
                         language,
-                        say("The text has more than %(most)s characters.", most=plain_text.MAX_SOURCE),
+                        msg("The text has more than %(most)s characters.", most=plain_text.MAX_SOURCE),
                     )
                 ]
             )
@@ -299,19 +299,19 @@ def save_texts(
     return _working_copy(session, view)
 
 
-def draft(session: Session, act: Act, *, letter_id: str) -> Document:
-    """The working copy as a document. Raises `Invalid` with every problem that keeps it from publication."""
-    require(act, Permission.text_edit)
+def draft(session: Session, act: Actor, *, letter_id: str) -> Document:
+    """The working copy as a document. Raises `ValidationError` with every problem that keeps it from publication."""
+    require_permission(act, Permission.text_edit)
     view = letter_of(session, letter_id)
     return _document(session, view, _working_copy(session, view))
 
 
 def draft_changes(
-    session: Session, act: Act, *, letter_id: str
+    session: Session, act: Actor, *, letter_id: str
 ) -> dict[str, tuple[redline.Line, ...]] | None:
     """The redline from the latest revision to the working copy, by language; None before the first one.
 
-    Raises `Invalid` where the working copy is no document yet.
+    Raises `ValidationError` where the working copy is no document yet.
     """
     document = draft(session, act, letter_id=letter_id)
     latest = latest_revision(session, letter_id)
@@ -322,7 +322,7 @@ def draft_changes(
 
 def publish(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     letter_id: str,
     versions: Mapping[str, int],
@@ -331,29 +331,35 @@ def publish(
 ) -> RevisionView:
     """Publish the working copy as the next revision; *versions* are those that were on the screen.
 
-    Raises `Stale` if the working copy moved meanwhile, `Invalid` for a text that may not be published,
+    Raises `StaleDataError` if the working copy moved meanwhile, `ValidationError` for a text that may not be published,
     `Conflict` if nothing changed since the last revision.
     """
-    require(act, Permission.revision_publish)
+    require_permission(act, Permission.revision_publish)
     view = hold(session, letter_id)
     require_alive(view)
     texts = _working_copy(session, view)
     if {language: text.version for language, text in texts.items()} != dict(versions):
-        raise Stale(say("The working copy was saved again after you opened this page. Read it again."))
+        raise StaleDataError(
+            msg("The working copy was saved again after you opened this page. Read it again.")
+        )
     note = note.strip()
     if not note or len(note) > MAX_NOTE:
-        raise Invalid(
-            [Problem("note", say("Say what changed and why, in at most %(most)s characters.", most=MAX_NOTE))]
+        raise ValidationError(
+            [
+                FieldError(
+                    "note", msg("Say what changed and why, in at most %(most)s characters.", most=MAX_NOTE)
+                )
+            ]
         )
     document = _document(session, view, texts)
     if view.latest is not None and view.latest.digest == document.digest:
-        raise Conflict(say("Nothing has changed since revision %(n)s.", n=view.latest.number))
+        raise Conflict(msg("Nothing has changed since revision %(n)s.", n=view.latest.number))
     holds.require_clear(session, letter_id, document)
     return add_revision(session, act, view, document, note=note, kind=kind)
 
 
 def add_revision(
-    session: Session, act: Act, view: LetterView, document: Document, *, note: str, kind: RevisionKind
+    session: Session, act: Actor, view: LetterView, document: Document, *, note: str, kind: RevisionKind
 ) -> RevisionView:
     """The next revision of a letter that is held (for this room; who may, and what, is checked before)."""
     require_own_text(view)
@@ -384,15 +390,15 @@ def published_by(session: Session, revision_id: str) -> str | None:
     return session.scalar(sa.select(Revision.published_by).where(Revision.id == revision_id))
 
 
-def revision(session: Session, act: Act, *, revision_id: str) -> RevisionView:
+def revision(session: Session, act: Actor, *, revision_id: str) -> RevisionView:
     """One revision with its text. Raises `NotFound` also for a member that does not take part."""
-    require(act, Permission.revision_read)
+    require_permission(act, Permission.revision_read)
     view = revision_of(session, revision_id)
     _require_participant(session, act, letter_of(session, view.letter_id).campaign_id)
     return view
 
 
-@db.once
+@db.cached_query
 def revision_of(session: Session, revision_id: str) -> RevisionView:
     """One revision, for other rooms (no access check)."""
     row = db.row(session, Revision, revision_id)
@@ -401,7 +407,7 @@ def revision_of(session: Session, revision_id: str) -> RevisionView:
     return _revision(row)
 
 
-@db.once
+@db.cached_query
 def latest_revision(session: Session, letter_id: str) -> RevisionView | None:
     """The newest revision of the letter, for other rooms (no access check)."""
     row = session.scalars(
@@ -411,7 +417,7 @@ def latest_revision(session: Session, letter_id: str) -> RevisionView | None:
 
 
 def changes(
-    session: Session, act: Act, *, old_id: str, new_id: str
+    session: Session, act: Actor, *, old_id: str, new_id: str
 ) -> tuple[RevisionView, RevisionView, dict[str, tuple[redline.Line, ...]]]:
     """Two revisions of one letter and the redline between them, by language."""
     old, new = (
@@ -424,9 +430,9 @@ def changes(
     return old, new, {one: redline.compare(old.document, new.document, one) for one in languages}
 
 
-def confirm_read(session: Session, act: Act, *, revision_id: str) -> None:
+def confirm_read(session: Session, act: Actor, *, revision_id: str) -> None:
     """The person says, for its member, that it has read the revision; saying it again changes nothing."""
-    require(act, Permission.reading_confirm)
+    require_permission(act, Permission.reading_confirm)
     view = revision(session, act, revision_id=revision_id)
     if act.member_id is None or act.person_id is None:
         raise NotFound
@@ -450,7 +456,7 @@ def readers(session: Session, revision_id: str) -> dict[str, datetime]:
     return {member_id: at for member_id, at in rows}  # noqa: C416 - a result of rows is no mapping
 
 
-def has_read(session: Session, act: Act, *, revision_id: str) -> datetime | None:
+def has_read(session: Session, act: Actor, *, revision_id: str) -> datetime | None:
     """When this person said for this member that it has read the revision."""
     if act.member_id is None or act.person_id is None:
         return None
@@ -458,7 +464,7 @@ def has_read(session: Session, act: Act, *, revision_id: str) -> datetime | None
     return None if row is None else row.at
 
 
-def last_read(session: Session, act: Act, *, letter_id: str) -> tuple[str, datetime] | None:
+def last_read(session: Session, act: Actor, *, letter_id: str) -> tuple[str, datetime] | None:
     """The newest revision of the letter that this person said to have read for this member, and when."""
     if act.member_id is None or act.person_id is None:
         return None
@@ -482,7 +488,7 @@ def _last_read(letter_id: str, member_id: str, person_id: str) -> sa.Select[Read
 # --- inside ---------------------------------------------------------------------------------------
 
 
-def _require_participant(session: Session, act: Act, campaign_id: str) -> None:
+def _require_participant(session: Session, act: Actor, campaign_id: str) -> None:
     """A member sees the letters of the campaigns it has joined, and no others."""
     if not (act.is_staff or campaigns.has_joined(session, campaign_id, act.member_id)):
         raise NotFound
@@ -491,14 +497,14 @@ def _require_participant(session: Session, act: Act, campaign_id: str) -> None:
 def require_alive(view: LetterView) -> None:
     """Stop where the letter was given up."""
     if view.abandoned_at is not None:
-        raise Conflict(say("This letter was given up; nothing in it can be changed any more."))
+        raise Conflict(msg("This letter was given up; nothing in it can be changed any more."))
 
 
 def require_own_text(view: LetterView) -> None:
     """Stop where the letter is a supplement that has its text: who joins signs what the others signed."""
     if view.supplements and view.revisions:
         raise Conflict(
-            say(
+            msg(
                 "A supplement has the very text of %(reference)s. For other words, write a new letter.",
                 reference=view.supplements.reference,
             )
@@ -571,7 +577,7 @@ def _supplemented(session: Session, stored: Mapping[str, Any]) -> Supplemented:
     return Supplemented(**{**stored, "signed": sorted(members.with_merged(session, stored["signed"]))})
 
 
-@db.once
+@db.cached_query
 def _summaries(session: Session, letter_id: str) -> tuple[RevisionSummary, ...]:
     """The letter's revisions, newest first; their texts, of many pages, stay in the database."""
     return tuple(_summary(letter_id, row) for row in _without_texts(session, letter_id))
@@ -587,9 +593,16 @@ def _summary(letter_id: str, row: Any) -> RevisionSummary:
 def _without_texts(letter_id: str) -> sa.Executable:
     subject = sa.func.coalesce(Revision.subject, db.json_field(Revision.document, "subject"))
     query = sa.select(
-        Revision.id, Revision.number, Revision.digest, subject.label("subject"), Revision.note, Revision.kind,
-        Revision.published_at, Letter.campaign_id, Letter.abandoned_at,
-    )  # fmt: skip
+        Revision.id,
+        Revision.number,
+        Revision.digest,
+        subject.label("subject"),
+        Revision.note,
+        Revision.kind,
+        Revision.published_at,
+        Letter.campaign_id,
+        Letter.abandoned_at,
+    )
     query = query.where(Revision.letter_id == letter_id, Letter.id == Revision.letter_id)
     return query.order_by(Revision.number.desc())
 

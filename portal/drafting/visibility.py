@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 
 
 class Audience(StrEnum):
@@ -64,15 +64,15 @@ class Written:
 
 
 def at_first(audience: Audience, when: SharedWhen, *, by_staff: bool) -> Sharing:
-    """How something new is shared. Raises `Invalid` where members may not write to each other."""
+    """How something new is shared. Raises `ValidationError` where members may not write to each other."""
     if audience is Audience.staff:
         return Sharing.staff
     if by_staff or when is SharedWhen.at_once:
         return Sharing.shared
     if when is SharedWhen.moderated:
         return Sharing.waiting
-    raise Invalid(
-        [Problem("audience", say("In this campaign only the secretariat reads what members write."))]
+    raise ValidationError(
+        [FieldError("audience", msg("In this campaign only the secretariat reads what members write."))]
     )
 
 

@@ -11,7 +11,7 @@ from wtforms import BooleanField, DateTimeLocalField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal.evidence.service import Described
-from portal.web.forms import Form, a_year_in_reach
+from portal.web.forms import Form, validate_year
 from portal.web.jinja.filters import reader_zone
 from portal.web.parameters import name_sent
 
@@ -27,7 +27,7 @@ class ExhibitForm(Form):
     captured_at = DateTimeLocalField(
         _l("Captured at"),
         format=["%Y-%m-%dT%H:%M", _WITH_SECONDS],
-        validators=[InputRequired(_l("Say when it was captured.")), a_year_in_reach],
+        validators=[InputRequired(_l("Say when it was captured.")), validate_year],
     )
     still = FileField(_l("Picture for the letter"))
     pictured = BooleanField(_l("The letter shows a picture of it."), default=True)
@@ -44,11 +44,14 @@ class ExhibitForm(Form):
             "title": {"en": self.title_en.data or "", "ja": self.title_ja.data or ""},
             "note": {"en": self.note_en.data or "", "ja": self.note_ja.data or ""},
             "captured_at": self.captured_at.data.replace(tzinfo=reader_zone()).astimezone(UTC),
-            "data": self.file.data.read(), "file_name": name_sent(self.file.data),
+            "data": self.file.data.read(),
+            "file_name": name_sent(self.file.data),
             "still": self.still.data.read() if self.still.data else None,
             "pictured": bool(self.pictured.data),
-            "url": self.url.data, "prompt": self.prompt.data, "product": self.product.data,
-        }  # fmt: skip
+            "url": self.url.data,
+            "prompt": self.prompt.data,
+            "product": self.product.data,
+        }
 
 
 class RowForm(ExhibitForm):
@@ -61,7 +64,7 @@ class RowForm(ExhibitForm):
         _l("Captured at"),
         # What a brief says has seconds, and a browser keeps them only where they may be typed.
         format=[_WITH_SECONDS, "%Y-%m-%dT%H:%M"],
-        validators=[InputRequired(_l("Say when it was captured.")), a_year_in_reach],
+        validators=[InputRequired(_l("Say when it was captured.")), validate_year],
         render_kw={"step": "1"},
     )
 
@@ -84,8 +87,12 @@ class RowForm(ExhibitForm):
         title, note = described.title, described.note
         return cls(
             prefix=prefix,
-            title_en=title.get("en", ""), title_ja=title.get("ja", ""),
+            title_en=title.get("en", ""),
+            title_ja=title.get("ja", ""),
             captured_at=described.captured_at.astimezone(reader_zone()).replace(tzinfo=None, microsecond=0),
-            url=described.url or "", product=described.product or "", prompt=described.prompt or "",
-            note_en=note.get("en", ""), note_ja=note.get("ja", ""),
-        )  # fmt: skip
+            url=described.url or "",
+            product=described.product or "",
+            prompt=described.prompt or "",
+            note_en=note.get("en", ""),
+            note_ja=note.get("ja", ""),
+        )

@@ -13,10 +13,10 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.evidence.models import Exhibit
@@ -64,7 +64,7 @@ class Described:
 
 def add(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     title: Mapping[str, str],
@@ -84,10 +84,10 @@ def add(
     """Add an exhibit; its file is on disk before the row is committed.
 
     It is the next one, or has the *number* under which a letter names it. The same once more (file, time,
-    title) adds nothing: a form that is sent twice. Raises `Invalid`, also for another file than *sha256*.
+    title) adds nothing: a form that is sent twice. Raises `ValidationError`, also for another file than *sha256*.
     The letter shows *still*, else the file itself if it is a picture; nothing unless *pictured*.
     """
-    require(act, Permission.exhibit_add)
+    require_permission(act, Permission.exhibit_add)
     campaigns.get(session, act, campaign_id)
     digest = digest_bytes(data)
     problems = [
@@ -96,8 +96,8 @@ def add(
         *(_no_picture() if pictured and still and reduced(still) is None else ()),
     ]
     if problems:
-        raise Invalid(problems)
-    campaigns.hold(session, campaign_id)
+        raise ValidationError(problems)
+    campaigns.lock_campaign(session, campaign_id)
     title = {key: text.strip() for key, text in title.items() if text.strip()}
     there = session.scalars(sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id)).all()
     for one in there:
@@ -105,7 +105,9 @@ def add(
             return _view(one)
     taken = {one.number for one in there}
     if number in taken:
-        raise Invalid([Problem("file", say("Somebody else has entered exhibit %(n)s meanwhile.", n=number))])
+        raise ValidationError(
+            [FieldError("file", msg("Somebody else has entered exhibit %(n)s meanwhile.", n=number))]
+        )
     if number is None:
         number = max(taken, default=0) + 1
     printed = reduced(still or data) if pictured else None
@@ -138,22 +140,24 @@ def add(
     return _view(row)
 
 
-def _wrong(title: Mapping[str, str], captured_at: datetime, data: bytes, now: datetime) -> Iterator[Problem]:
+def _wrong(
+    title: Mapping[str, str], captured_at: datetime, data: bytes, now: datetime
+) -> Iterator[FieldError]:
     if not any(text.strip() for text in title.values()):
-        yield Problem("title_en", say("Give the exhibit a title."))
+        yield FieldError("title_en", msg("Give the exhibit a title."))
     if not 0 < len(data) <= MAX_BYTES:
-        yield Problem("file", say("Choose a file of at most 50 MB."))
+        yield FieldError("file", msg("Choose a file of at most 50 MB."))
     if captured_at > now:
-        yield Problem("captured_at", say("The capture cannot lie in the future."))
+        yield FieldError("captured_at", msg("The capture cannot lie in the future."))
 
 
-def _another_file(digest: str, described: str | None) -> Iterator[Problem]:
+def _another_file(digest: str, described: str | None) -> Iterator[FieldError]:
     if described is not None and digest != described:
-        yield Problem("file", say("This is another file than the one that the brief describes."))
+        yield FieldError("file", msg("This is another file than the one that the brief describes."))
 
 
-def _no_picture() -> Iterator[Problem]:
-    yield Problem("still", say("This file is no picture. Choose a PNG, JPEG, WebP or GIF file."))
+def _no_picture() -> Iterator[FieldError]:
+    yield FieldError("still", msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file."))
 
 
 def reduced(data: bytes) -> bytes | None:
@@ -180,16 +184,16 @@ def exhibits(session: Session, campaign_id: str) -> tuple[ExhibitView, ...]:
     return tuple(_view(row) for row in rows)
 
 
-def list_exhibits(session: Session, act: Act, *, campaign_id: str) -> tuple[ExhibitView, ...]:
+def list_exhibits(session: Session, act: Actor, *, campaign_id: str) -> tuple[ExhibitView, ...]:
     """The exhibits, for staff and members that take part; `NotFound` for everybody else."""
-    require(act, Permission.exhibit_read)
+    require_permission(act, Permission.exhibit_read)
     _require_part(session, act, campaign_id)
     return exhibits(session, campaign_id)
 
 
-def find(session: Session, act: Act, *, words: normalization.Words) -> tuple[ExhibitView, ...]:
+def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[ExhibitView, ...]:
     """The exhibits whose title, note, product or file has *words*: of all campaigns, or a member's."""
-    require(act, Permission.exhibit_read)
+    require_permission(act, Permission.exhibit_read)
     query = sa.select(Exhibit).order_by(Exhibit.id.desc())
     if not act.is_staff:
         joined = campaigns.joined_campaigns(session, act.member_id or "")
@@ -204,9 +208,9 @@ def kept_of(view: ExhibitView) -> str:
     return normalization.kept((*view.title.values(), *view.note.values(), view.product or "", view.file_name))
 
 
-def exhibit(session: Session, act: Act, *, exhibit_id: str) -> ExhibitView:
+def exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:
     """One exhibit, for staff and members that take part; `NotFound` for everybody else."""
-    require(act, Permission.exhibit_read)
+    require_permission(act, Permission.exhibit_read)
     row = session.get(Exhibit, exhibit_id)
     if row is None:
         raise NotFound
@@ -214,7 +218,7 @@ def exhibit(session: Session, act: Act, *, exhibit_id: str) -> ExhibitView:
     return _view(row)
 
 
-def _require_part(session: Session, act: Act, campaign_id: str) -> None:
+def _require_part(session: Session, act: Actor, campaign_id: str) -> None:
     """Who was only asked, said no or left is not shown what the dispute rests on."""
     campaigns.get(session, act, campaign_id)
     if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
@@ -223,6 +227,17 @@ def _require_part(session: Session, act: Act, campaign_id: str) -> None:
 
 def _view(row: Exhibit) -> ExhibitView:
     return ExhibitView(
-        row.id, row.campaign_id, row.number, row.title, row.note, row.url, row.prompt, row.product,
-        row.captured_at, row.sha256, row.file_name, row.size, row.picture,
-    )  # fmt: skip
+        row.id,
+        row.campaign_id,
+        row.number,
+        row.title,
+        row.note,
+        row.url,
+        row.prompt,
+        row.product,
+        row.captured_at,
+        row.sha256,
+        row.file_name,
+        row.size,
+        row.picture,
+    )

@@ -12,20 +12,20 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.works.fields.work import KIND_WORDS, WorkRow
 from portal.works.formats.tdmrep import zipped
 
 MOST_BYTES: Final = 1_000_000
 """Google takes files of at most 1 MB."""
-LEFT_OPEN: Final[Mapping[str, tuple[Sentence, ...]]] = {
+LEFT_OPEN: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
     "lumen": (
-        say("Title and subject of the notice"),
-        say("What type of notice it is"),
-        say("When it was sent"),
-        say("Who sent it, and to whom"),
+        msg("Title and subject of the notice"),
+        msg("What type of notice it is"),
+        msg("When it was sent"),
+        msg("Who sent it, and to whom"),
     ),
-    "google": (say("Your name and address, the statements and the signature, which the web form asks for"),),
+    "google": (msg("Your name and address, the statements and the signature, which the web form asks for"),),
 }
 """What the sender has to add, by form."""
 

@@ -12,9 +12,9 @@ from typing import Final
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.evidence import service
 from portal.evidence.service import ExhibitView
@@ -36,10 +36,10 @@ class Suggested:
 
 
 def suggested(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> tuple[Suggested, ...]:
     """The exhibits that a notice can name; those that were not seen at an address of the web are left out."""
-    require(act, Permission.exhibit_read)
+    require_permission(act, Permission.exhibit_read)
     found = service.list_exhibits(session, act, campaign_id=campaign_id)
     of = [
         (one, quoted([*one.title.values(), *one.note.values(), one.prompt or ""]))
@@ -53,7 +53,7 @@ def suggested(
 
 def notice(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -64,9 +64,9 @@ def notice(
     """A notice that the works which outputs show are the member's; *form* as for `notices.written`.
 
     *named* has for an exhibit's id the titles or numbers of works of the submission, one a line. Raises
-    `Invalid` with a problem for each line that is not one work, or one that must not be named in public.
+    `ValidationError` with a problem for each line that is not one work, or one that must not be named in public.
     """
-    require(act, Permission.exhibit_read)
+    require_permission(act, Permission.exhibit_read)
     exhibits = {one.id: one for one in service.list_exhibits(session, act, campaign_id=campaign_id)}
     lines = [
         (exhibits[key], line.strip())
@@ -76,13 +76,13 @@ def notice(
         if line.strip()
     ]
     if not lines:
-        raise Invalid([Problem("", say("Name at least one work that an exhibit shows."))])
+        raise ValidationError([FieldError("", msg("Name at least one work that an exhibit shows."))])
     here = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
     found = works.called(session, act, **here, names={line for _, line in lines})
     not_owned = works.not_owned(session, campaign_id, member_id, submission_id)
     whys = [(exhibit.id, _why_not(act, line, found[line], not_owned)) for exhibit, line in lines]
-    if problems := [Problem(where, why) for where, why in whys if why is not None]:
-        raise Invalid(problems)
+    if problems := [FieldError(where, why) for where, why in whys if why is not None]:
+        raise ValidationError(problems)
     member = members.members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
     return written(
@@ -101,31 +101,32 @@ def _together(pairs: Iterable[tuple[NumberedRow, ExhibitView]]) -> tuple[Shown, 
 
 
 def _why_not(
-    act: Act, line: str, found: tuple[NumberedRow, ...], not_owned: Mapping[int, bool]
-) -> Sentence | None:
+    act: Actor, line: str, found: tuple[NumberedRow, ...], not_owned: Mapping[int, bool]
+) -> LazyMessage | None:
     if not found:
-        return say(
+        return msg(
             "No work of the list is called “%(title)s”. Copy the title from the list, or give its number.",
             title=line,
         )
     if len(found) > 1:
         numbers = ", ".join(str(one.number) for one in found)
-        return say(
+        return msg(
             "Several works are called “%(title)s”. Give the number of the one you mean: %(numbers)s.",
-            title=line, numbers=numbers,
-        )  # fmt: skip
+            title=line,
+            numbers=numbers,
+        )
     unsettled = not_owned.get(found[0].number)
     if unsettled:
-        return say(
+        return msg(
             "“%(title)s” also stands in another member’s list. Settle first how it is owned.", title=line
         )
     if unsettled is not None:
-        return say(
+        return msg(
             "“%(title)s” is not listed under this company. A notice names only works that are its own.",
             title=line,
         )
     if act.is_staff and found[0].row.consent is not Listing.public:
-        return say(
+        return msg(
             "“%(title)s” may not be listed publicly, and notices are published. Only the member can name it.",
             title=line,
         )

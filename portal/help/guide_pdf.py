@@ -16,7 +16,7 @@ from typing import Final
 from portal.help.markdown import Block, Section, Text, plain
 from portal.letters.pdf.labels import western
 from portal.letters.pdf.page_template import A4, FRAME, INK, SIZE, WIDTH, heading, paragraph, small
-from portal.lib.pdf.canvas import GREY, HAIR, Colour, Sheet, sans, serif
+from portal.lib.pdf.canvas import GREY, HAIR, Colour, PdfCanvas, sans, serif
 from portal.lib.pdf.images import Picture
 from portal.lib.pdf.metadata import About, Node
 from portal.lib.pdf.pagination import Block as Placed
@@ -74,7 +74,7 @@ def leaflet(text: Text, language: str, day: date, picture: Callable[[str], Shown
         made_at=datetime.combine(day, time(), UTC),
         subject=" ".join(block.text for block in text.lead if block.kind == "paragraph"),
     )
-    sheet = Sheet(about, A4)
+    sheet = PdfCanvas(about, A4)
     setting = _Setting(language, picture)
     first_pages: dict[str, int] = {}
     pages = settled(list(_all(text, setting, day, first_pages)))
@@ -190,7 +190,7 @@ def _title(title: str, language: str) -> Drawing:
     broken = lines(title, bold.width, WIDTH * 1000 / size)
     height = 34 + len(broken) * 33 + 8
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("P")):
             sheet.words(x, top - 12, PRODUCT, 10, style=note, colour=GREY)
         with sheet.marked(sheet.tags.root.add("H1", language=language)):
@@ -206,7 +206,7 @@ def _contents(sections: Sequence[Section], language: str, first_pages: Mapping[s
     bold, body, step = serif(language, bold=True), serif(language), 18.0
     height = 24 + len(sections) * step
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("H2", language=language)):
             sheet.words(x, top - 13, said("contents", language), 11, style=bold, colour=INK)
         toc = sheet.tags.root.add("TOC")
@@ -222,7 +222,7 @@ def _contents(sections: Sequence[Section], language: str, first_pages: Mapping[s
     return Drawing(height, paint, before=10, after=8)
 
 
-def _leader(sheet: Sheet, left: float, right: float, y: float) -> None:
+def _leader(sheet: PdfCanvas, left: float, right: float, y: float) -> None:
     """Dots that lead from a title to its page; furniture, not text."""
     if right > left:
         rgb = f"{HAIR[0]:g} {HAIR[1]:g} {HAIR[2]:g}"
@@ -257,7 +257,7 @@ def _set(block: Block, setting: _Setting, following: Block | None) -> Iterator[P
 def _list(block: Block, language: str) -> Iterator[Placed]:
     made: list[Node] = []
 
-    def item(sheet: Sheet) -> Node:
+    def item(sheet: PdfCanvas) -> Node:
         if not made:
             made.append(sheet.tags.root.add("L"))
         return made[0].add("LI")
@@ -318,7 +318,7 @@ def _note(texts: Sequence[str], language: str) -> Drawing:
     broken = [_lines(text, style, size, inner) for text in texts]
     height = sum(len(one) for one in broken) * step + (len(broken) - 1) * 4 + pad * 2
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.artifact():
             sheet.put(f"{_rgb(PAPER)} rg {x:.2f} {top - height:.2f} {WIDTH:.2f} {height:.2f} re f")
             sheet.put(f"{_rgb(INK)} rg {x:.2f} {top - height:.2f} 2.4 {height:.2f} re f")
@@ -350,7 +350,7 @@ def _figure(block: Block, setting: _Setting) -> Iterator[Placed]:
         width, height = width * _HIGHEST / height, _HIGHEST
     left = (WIDTH - width) / 2
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         node = sheet.tags.root.add("Figure", language=language, alternative=block.alternative)
         with sheet.marked(node):
             sheet.picture(x + left, top - height, width, height, shown.picture, part=shown.part)
@@ -374,7 +374,7 @@ class _Furniture:
     def __init__(self, title: str, language: str) -> None:
         self._title, self._language = title, language
 
-    def __call__(self, sheet: Sheet, page: int, pages: int) -> None:
+    def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         style = sans(self._language)
         with sheet.artifact("Pagination"):
             if page > 1:

@@ -15,9 +15,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission, step_up_binding
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity import challenges, rate_limits
@@ -27,8 +27,8 @@ from portal.identity.models import Person, RecoveryCode, SignInSession, Totp
 from portal.identity.people import activity, emails
 from portal.identity.people.activity import EventKind
 from portal.identity.people.email_addresses import address_key, address_problem
-from portal.identity.people.service import own, search_key
-from portal.identity.sessions import Entered, renew, revoke
+from portal.identity.people.service import current_person, search_key
+from portal.identity.sessions import SessionGrant, renew, revoke
 from portal.notifications import outbox
 
 VALID_FOR: Final = timedelta(hours=1)
@@ -36,7 +36,7 @@ VALID_FOR: Final = timedelta(hours=1)
 EMAIL: Final = "email"
 
 
-def disable(session: Session, act: Act, *, person_id: str) -> None:
+def disable(session: Session, act: Actor, *, person_id: str) -> None:
     """Shut an account; silently if it is. For other rooms, which have checked that the act may."""
     person = db.lock(session, Person, person_id)
     if person.disabled_at is not None:
@@ -48,7 +48,7 @@ def disable(session: Session, act: Act, *, person_id: str) -> None:
     log.append(session, act, "identity:account:disabled", "account", {})
 
 
-def enable(session: Session, act: Act, *, person_id: str) -> None:
+def enable(session: Session, act: Actor, *, person_id: str) -> None:
     """Open an account again; silently if it is open. For other rooms, as `disable`."""
     person = db.lock(session, Person, person_id)
     if person.disabled_at is None:
@@ -76,18 +76,18 @@ def empty_account(session: Session, *, person_id: str, name: str, instead: str) 
 
 def has_second_factor(session: Session, person_id: str) -> bool:
     """Whether somebody has a second factor. For other rooms; the caller decides who may know."""
-    return mfa.held(session, person_id).has_second
+    return mfa.enrolled_factors(session, person_id).has_second
 
 
-def forget_factors(session: Session, act: Act, *, person_id: str) -> None:
+def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
     """Take away all second factors of somebody who has lost them; every session ends, the person is told.
 
     For other rooms, which have checked that the act may, and that it is somebody else's account. Raises
     `Conflict` where there is none.
     """
     db.lock(session, Person, person_id)
-    if not mfa.held(session, person_id).has_second:
-        raise Conflict(say("This person has no second factor."))
+    if not mfa.enrolled_factors(session, person_id).has_second:
+        raise Conflict(msg("This person has no second factor."))
     for row in mfa.live_passkeys(session, person_id):
         row.revoked_at = act.at
     session.execute(sa.delete(Totp).where(Totp.person_id == person_id))
@@ -103,19 +103,19 @@ def forget_factors(session: Session, act: Act, *, person_id: str) -> None:
 # --- another address ------------------------------------------------------------------------------
 
 
-def ask_for_address(session: Session, act: Act, *, email: str) -> None:
+def ask_for_address(session: Session, act: Actor, *, email: str) -> None:
     """Send a link to *email* that makes it the acting person's address; tell the present one.
 
     Whether another account has the address is told to that mailbox only, not to who asks. Raises
-    `Invalid` for what is no address, or the present one; `TooMany` after many.
+    `ValidationError` for what is no address, or the present one; `TooMany` after many.
     """
-    person = db.lock(session, Person, own(act))
-    require(act, Permission.email_change, about=about_of(person.id))
+    person = db.lock(session, Person, current_person(act))
+    require_permission(act, Permission.email_change, about=step_up_binding(person.id))
     problem = address_problem(email)
     if problem is None and address_key(email) == person.email_key:
-        problem = say("This is your address already.")
+        problem = msg("This is your address already.")
     if problem is not None:
-        raise Invalid([Problem("email", problem)])
+        raise ValidationError([FieldError("email", problem)])
     rate_limits.enter(session, act, limits=rate_limits.limits("email", act, account=person.id))
     challenges.drop(session, act, kind=EMAIL, person_id=person.id)
     new = email.strip()
@@ -126,9 +126,14 @@ def ask_for_address(session: Session, act: Act, *, email: str) -> None:
         emails.tell(session, act, person, "email_taken", to=new)
     else:
         emails.tell(
-            session, act, person, "email_confirm", to=new, secret={"path": f"/account/email/{token}"},
+            session,
+            act,
+            person,
+            "email_confirm",
+            to=new,
+            secret={"path": f"/account/email/{token}"},
             expires_at=(act.at + VALID_FOR).isoformat(),
-        )  # fmt: skip
+        )
     emails.tell(session, act, person, "email_asked", **emails.place(act, person.language))
     activity.note(session, act, person.id, EventKind.email_asked)
     log.append(session, act, "identity:email:asked", "account", {})
@@ -141,29 +146,29 @@ def _of_another(session: Session, email: str, person_id: str) -> bool:
 
 def _refusal() -> NotFound:
     return NotFound(
-        say("This link is not (or no longer) valid: it works once, for an hour, for whoever asked for it.")
+        msg("This link is not (or no longer) valid: it works once, for an hour, for whoever asked for it.")
     )
 
 
-def read_new_address(session: Session, act: Act, *, token: str) -> str:
+def read_new_address(session: Session, act: Actor, *, token: str) -> str:
     """The address that the link would give the acting person. Changes nothing. Raises `NotFound`."""
     found = challenges.look(session, act, kind=EMAIL, token=token)
-    if found is None or found.person_id != own(act):
+    if found is None or found.person_id != current_person(act):
         raise _refusal()
     return str(found.data["email"])
 
 
-def change_address(session: Session, act: Act, *, token: str, session_token: str) -> Entered:
+def change_address(session: Session, act: Actor, *, token: str, session_token: str) -> SessionGrant:
     """Take the new address: by the link, and signed in as who asked. Other sessions end, this one is renewed.
 
     Raises `NotFound` for a link that is worth nothing, `Conflict` where another account has the address.
     """
     read_new_address(session, act, token=token)
     found = challenges.take(session, act, kind=EMAIL, token=token, refusal=_refusal())
-    person = db.lock(session, Person, own(act))
+    person = db.lock(session, Person, current_person(act))
     new = str(found.data["email"])
     if _of_another(session, new, person.id):
-        raise Conflict(say("Another account has this address. Nothing was changed."))
+        raise Conflict(msg("Another account has this address. Nothing was changed."))
     # By the identifier in it `earlier_addresses` knows whose the old address was.
     emails.tell(
         session, act, person, "email_changed", person_id=person.id, **emails.place(act, person.language)

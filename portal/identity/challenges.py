@@ -17,8 +17,8 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.core.errors import Refused
+from portal.core.actor import Actor
+from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.identity.models import Challenge
 
@@ -45,7 +45,7 @@ def _hash(token: str) -> str:
 
 def issue(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     kind: str,
     valid_for: timedelta,
@@ -58,21 +58,25 @@ def issue(
     session.execute(sa.delete(Challenge).where(Challenge.expires_at < act.at - KEPT))
     token = token or secrets.token_urlsafe(32)
     row = Challenge(
-        id=new_id(), token_hash=_hash(token), kind=kind, person_id=person_id, session_id=session_id,
-        data=dict(data or {}), created_at=act.at, expires_at=act.at + valid_for,
-    )  # fmt: skip
+        id=new_id(),
+        token_hash=_hash(token),
+        kind=kind,
+        person_id=person_id,
+        session_id=session_id,
+        data=dict(data or {}),
+        created_at=act.at,
+        expires_at=act.at + valid_for,
+    )
     session.add(row)
     session.flush()
     return token
 
 
 def _asked(row: Challenge) -> Asked:
-    return Asked(
-        row.id, row.kind, row.person_id, row.session_id, row.data, row.created_at, row.expires_at
-    )  # fmt: skip
+    return Asked(row.id, row.kind, row.person_id, row.session_id, row.data, row.created_at, row.expires_at)
 
 
-def _find(session: Session, act: Act, kind: str, token: str, *, lock: bool) -> Challenge | None:
+def _find(session: Session, act: Actor, kind: str, token: str, *, lock: bool) -> Challenge | None:
     query = sa.select(Challenge).where(Challenge.token_hash == _hash(token), Challenge.kind == kind)
     if lock:
         query = query.with_for_update().execution_options(populate_existing=True)
@@ -80,13 +84,13 @@ def _find(session: Session, act: Act, kind: str, token: str, *, lock: bool) -> C
     return row if row is not None and row.used_at is None and act.at < row.expires_at else None
 
 
-def look(session: Session, act: Act, *, kind: str, token: str) -> Asked | None:
+def look(session: Session, act: Actor, *, kind: str, token: str) -> Asked | None:
     """The challenge of this kind and token if it could be used now, else None. Changes nothing."""
     row = _find(session, act, kind, token, lock=False)
     return None if row is None else _asked(row)
 
 
-def take(session: Session, act: Act, *, kind: str, token: str, refusal: Refused) -> Asked:
+def take(session: Session, act: Actor, *, kind: str, token: str, refusal: PortalError) -> Asked:
     """Use a challenge up. Raises *refusal* if it never was, was used, or has expired.
 
     Two that use it at once meet at the row's lock: one of them is refused.
@@ -99,7 +103,7 @@ def take(session: Session, act: Act, *, kind: str, token: str, refusal: Refused)
     return _asked(row)
 
 
-def drop(session: Session, act: Act, *, kind: str, person_id: str) -> int:
+def drop(session: Session, act: Actor, *, kind: str, person_id: str) -> int:
     """Make every open challenge of this kind and person worthless (a newer one replaces them); how many."""
     return len(
         session.scalars(
@@ -111,7 +115,7 @@ def drop(session: Session, act: Act, *, kind: str, person_id: str) -> int:
     )
 
 
-def drop_all(session: Session, act: Act, *, person_id: str) -> None:
+def drop_all(session: Session, act: Actor, *, person_id: str) -> None:
     """Make every open challenge of a person worthless: links that were mailed, sign-ins half done."""
     session.execute(
         sa.update(Challenge)

@@ -7,13 +7,13 @@ from datetime import timedelta
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.identity import rate_limits, sessions
 from portal.identity.models import AccountEvent, SignInSession, Throttle
 from portal.identity.people import activity
 
 
-def is_past(session: Session, act: Act, *, sessions_kept: timedelta) -> bool:
+def is_past(session: Session, act: Actor, *, sessions_kept: timedelta) -> bool:
     """Whether there may be something to forget: a look that an idle worker can afford."""
     oldest = (
         (SignInSession.last_seen_at, sessions_kept),
@@ -26,7 +26,9 @@ def is_past(session: Session, act: Act, *, sessions_kept: timedelta) -> bool:
     )
 
 
-def sweep(session: Session, act: Act, *, sessions_kept: timedelta, events_kept: timedelta) -> dict[str, int]:
+def sweep(
+    session: Session, act: Actor, *, sessions_kept: timedelta, events_kept: timedelta
+) -> dict[str, int]:
     """Forget it all; how many sessions and events of accounts."""
     rate_limits.sweep(session, act)
     return {

@@ -11,11 +11,11 @@ from wtforms.validators import InputRequired, Length
 
 from portal.config import Settings
 from portal.core.i18n.dates import zones
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.mfa.passkeys import LONGEST_ANSWER
 from portal.web.context import language, signed_in
-from portal.web.forms import Form, ProofForm
+from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _CODE = {"autocomplete": "one-time-code", "inputmode": "numeric"}
@@ -55,7 +55,7 @@ class AccountForm(Form):
     def __init__(self, *args: Any, **values: Any) -> None:
         super().__init__(*args, **values)
         settings: Settings = current_app.extensions["rensho-settings"]
-        house = say("As the association has it (%(zone)s)", zone=settings.timezone).render(language())
+        house = msg("As the association has it (%(zone)s)", zone=settings.timezone).render(language())
         self.timezone.choices = [("", house), *((name, name) for name in zones())]
 
     @classmethod
@@ -63,9 +63,13 @@ class AccountForm(Form):
         """The form with what the signed-in person has chosen so far."""
         who = signed_in()
         return cls(
-            name=who.person_name, language=who.language, calendar=who.calendar or "",
-            timezone=who.timezone or "", appearance=who.appearance or "", **given,
-        )  # fmt: skip
+            name=who.person_name,
+            language=who.language,
+            calendar=who.calendar or "",
+            timezone=who.timezone or "",
+            appearance=who.appearance or "",
+            **given,
+        )
 
     @property
     def preferences(self) -> dict[str, str]:
@@ -104,7 +108,7 @@ class SecondForm(PasskeyForm):
     step = HiddenField()
 
 
-class SetUpForm(ProofForm):
+class SetUpForm(StepUpForm):
     """A new second factor: a code of an app whose secret is in *sealed*, or a passkey."""
 
     permission = Permission.factor_change
@@ -115,7 +119,7 @@ class SetUpForm(ProofForm):
     kept = HiddenField()
 
 
-class FactorForm(ProofForm):
+class FactorForm(StepUpForm):
     """A button that changes what one proves who one is with."""
 
     permission = Permission.factor_change

@@ -18,9 +18,9 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.core.errors import TooMany
-from portal.core.i18n.messages import say_n
+from portal.core.actor import Actor
+from portal.core.errors import RateLimitExceeded
+from portal.core.i18n.messages import msg_plural
 from portal.identity.models import Throttle
 
 WINDOW: Final = timedelta(hours=1)
@@ -28,7 +28,7 @@ LONGEST_WAIT: Final = timedelta(minutes=15)
 
 
 @dataclass(frozen=True)
-class Count:
+class RateLimitBucket:
     """One thing that is counted: *by* which parts, how many attempts are *free*, within which *window*.
 
     After the free ones each attempt makes the next one wait 1, 2, 4 … seconds, at most *longest*. With
@@ -45,44 +45,44 @@ class Count:
 
 _MINUTE: Final = timedelta(minutes=1)
 
-LIMITS: Final[Mapping[str, tuple[Count, ...]]] = {
+LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
     # POST /sign-in, the password. No count by account alone: a good password is not guessed in any number
     # of tries that a network allows, and a count would let anybody keep anybody out.
     "sign-in": (
-        Count("sign-in", ("account", "corner"), 5),
-        Count("sign-in-from", ("site",), 50),
+        RateLimitBucket("sign-in", ("account", "corner"), 5),
+        RateLimitBucket("sign-in-from", ("site",), 50),
     ),
     # POST /sign-in/second. Six digits can be guessed from many corners by who knows the password already;
     # so strangers are counted by account too. Who signs in from where they did before does not notice.
     "second-step": (
-        Count("second-step", ("account", "corner"), 5),
-        Count("second-step-from", ("site",), 50),
-        Count("second-step-strangers", ("account",), 30, strangers=True),
+        RateLimitBucket("second-step", ("account", "corner"), 5),
+        RateLimitBucket("second-step-from", ("site",), 50),
+        RateLimitBucket("second-step-strangers", ("account",), 30, strangers=True),
     ),
     # POST /passkeys/options: each challenge is a row. What answers it cannot be guessed.
-    "passkey": (Count("passkey", ("site",), 90, longest=_MINUTE),),
+    "passkey": (RateLimitBucket("passkey", ("site",), 90, longest=_MINUTE),),
     # Every form of an act that binds: the session is known, and with it the person.
-    "step-up": (Count("prove", ("session",), 5),),
+    "step-up": (RateLimitBucket("prove", ("session",), 5),),
     # POST /reset: how often it is asked. What is mailed is limited by `MOST_MAILS` without telling.
     "reset": (
-        Count("reset", ("account", "corner"), 3),
-        Count("reset-from", ("site",), 20),
+        RateLimitBucket("reset", ("account", "corner"), 3),
+        RateLimitBucket("reset-from", ("site",), 20),
     ),
     # POST /account/email: how often a link is sent to an address that somebody says is theirs.
-    "email": (Count("email", ("account",), 5),),
+    "email": (RateLimitBucket("email", ("account",), 5),),
     # GET and POST /reset/…, /invitation/… and the like with a token that is none. Tokens of 256 bits are
     # not guessed; this spares the database, and so nobody waits long.
-    "link": (Count("link", ("site",), 30, longest=_MINUTE),),
+    "link": (RateLimitBucket("link", ("site",), 30, longest=_MINUTE),),
     # POST /oidc, GET /oidc/…/start: looking up whose domain is whose, and making states.
-    "oidc": (Count("oidc", ("site",), 30, longest=_MINUTE),),
+    "oidc": (RateLimitBucket("oidc", ("site",), 30, longest=_MINUTE),),
     # POST /verify and /api/v1/verify: each may take seconds of work.
-    "verify": (Count("verify", ("corner",), 60),),
+    "verify": (RateLimitBucket("verify", ("corner",), 60),),
     # GET /letters/…/press-kit.zip: it is packed for each who asks, so that it is never out of date.
-    "press-kit": (Count("press-kit", ("corner",), 120, longest=_MINUTE),),
+    "press-kit": (RateLimitBucket("press-kit", ("corner",), 120, longest=_MINUTE),),
     # GET /verify with a reference that is not published: they are counted up, so they can be tried in turn.
-    "reference": (Count("reference", ("corner",), 120, longest=_MINUTE),),
+    "reference": (RateLimitBucket("reference", ("corner",), 120, longest=_MINUTE),),
     # /api/v1 with a token that is none; see "link".
-    "api-token": (Count("api-token", ("site",), 20, longest=_MINUTE),),
+    "api-token": (RateLimitBucket("api-token", ("site",), 20, longest=_MINUTE),),
 }
 """What is counted, by the thing that is tried. ``corner`` and ``site`` are made of the network address."""
 
@@ -105,7 +105,7 @@ class Limit:
         return f"{self.kind}:{sha256(chr(31).join(self.parts).encode()).hexdigest()}"
 
 
-def limits(name: str, act: Act, *, known: bool = False, **parts: str) -> tuple[Limit, ...]:
+def limits(name: str, act: Actor, *, known: bool = False, **parts: str) -> tuple[Limit, ...]:
     """The limits of *name* in `LIMITS` for this act, the narrowest first; *parts* as its rows name them.
 
     *known*: the person whose account is tried has signed in from this corner before.
@@ -157,10 +157,10 @@ def _left(row: Throttle, limit: Limit, at: datetime) -> timedelta | None:
     return row.until - at
 
 
-def _refuse(left: timedelta) -> TooMany:
+def _refuse(left: timedelta) -> RateLimitExceeded:
     seconds = max(1, -(-left // timedelta(seconds=1)))
-    return TooMany(
-        say_n(
+    return RateLimitExceeded(
+        msg_plural(
             "Too many attempts. Please wait %(n)s second and try again.",
             "Too many attempts. Please wait %(n)s seconds and try again.",
             seconds,
@@ -169,16 +169,16 @@ def _refuse(left: timedelta) -> TooMany:
     )
 
 
-def check(session: Session, act: Act, *, limits: Iterable[Limit]) -> None:
-    """Raise `TooMany` while one of the limits makes one wait. Counts nothing."""
+def check(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
+    """Raise `RateLimitExceeded` while one of the limits makes one wait. Counts nothing."""
     for limit in limits:
         row = session.get(Throttle, limit.key)
         if row is not None and (left := _left(row, limit, act.at)) is not None:
             raise _refuse(left)
 
 
-def enter(session: Session, act: Act, *, limits: Iterable[Limit]) -> None:
-    """Count one attempt under each limit. Raises `TooMany`, and counts nothing, while one has to wait."""
+def enter(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
+    """Count one attempt under each limit. Raises `RateLimitExceeded`, and counts nothing, while one has to wait."""
     for limit in limits:
         row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
         if row is None:
@@ -195,7 +195,7 @@ def enter(session: Session, act: Act, *, limits: Iterable[Limit]) -> None:
         session.flush()
 
 
-def succeeded(session: Session, _act: Act, *, limits: Iterable[Limit]) -> None:
+def succeeded(session: Session, _act: Actor, *, limits: Iterable[Limit]) -> None:
     """The attempt was right: it does not count. The first limit (the narrowest) starts anew."""
     for number, limit in enumerate(limits):
         row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
@@ -208,7 +208,7 @@ def succeeded(session: Session, _act: Act, *, limits: Iterable[Limit]) -> None:
     session.flush()
 
 
-def sweep(session: Session, act: Act) -> int:
+def sweep(session: Session, act: Actor) -> int:
     """Forget what no window reaches any more; how many rows. Called once an hour."""
     past = act.at - LONGEST_WINDOW - LONGEST_WAIT
     swept = session.scalars(

@@ -20,15 +20,23 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import SECOND_FACTORS, Act, Factor, FactorKind, about_of, require, system_act
+from portal.core.actor import (
+    SECOND_FACTORS,
+    Actor,
+    Factor,
+    FactorKind,
+    require_permission,
+    step_up_binding,
+    system_actor,
+)
 from portal.core.errors import Busy, NotFound
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity.models import Person, SignInSession
 from portal.identity.people import activity, emails
 from portal.identity.people.activity import EventKind
-from portal.identity.people.service import own
+from portal.identity.people.service import current_person
 from portal.identity.people.user_agents import device
 
 IDLE: Final = timedelta(minutes=30)
@@ -62,7 +70,7 @@ class SessionView:
     appearance: str | None
 
     @property
-    def device(self) -> Sentence:
+    def device(self) -> LazyMessage:
         """The browser, in words that its owner recognises."""
         return device(self.user_agent)
 
@@ -73,7 +81,7 @@ class SessionView:
 
 
 @dataclass(frozen=True)
-class Entered:
+class SessionGrant:
     """A new session, or an old one with a new token: the token for the cookie, and whose it is."""
 
     token: str
@@ -101,22 +109,28 @@ def factors_of(stored: Sequence[Mapping[str, Any]]) -> tuple[Factor, ...]:
 
 def open_session(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     person_id: str,
     factors: Sequence[Factor],
     seat_id: str | None = None,
-) -> Entered:
+) -> SessionGrant:
     """A new session for a person who has just given *factors*. The token is not kept."""
     person = session.get(Person, person_id)
     if person is None or person.disabled_at is not None:
         raise NotFound
     token = secrets.token_urlsafe(32)
     row = SignInSession(
-        id=new_id(), token_hash=token_hash(token), person_id=person_id, seat_id=seat_id, created_at=act.at,
-        last_seen_at=act.at, factors=factors_json(factors), address=act.address,
+        id=new_id(),
+        token_hash=token_hash(token),
+        person_id=person_id,
+        seat_id=seat_id,
+        created_at=act.at,
+        last_seen_at=act.at,
+        factors=factors_json(factors),
+        address=act.address,
         user_agent=act.user_agent and act.user_agent[:300],
-    )  # fmt: skip
+    )
     session.add(row)
     session.flush()
     own_act = replace(act, person_id=person_id)
@@ -124,10 +138,10 @@ def open_session(
         emails.new_place(session, own_act, person)
     activity.note(session, own_act, person_id, EventKind.signed_in)
     log.append(session, own_act, "identity:session:begun", row.id, {})
-    return Entered(token, row.id, person_id, person.language)
+    return SessionGrant(token, row.id, person_id, person.language)
 
 
-def renew(session: Session, act: Act, *, token: str, factors: Sequence[Factor] = ()) -> Entered:
+def renew(session: Session, act: Actor, *, token: str, factors: Sequence[Factor] = ()) -> SessionGrant:
     """Give a live session another token, and *factors* besides those it has; the old token is dead.
 
     The age of the session stays. Raises `NotFound` for a session that has ended.
@@ -142,11 +156,11 @@ def renew(session: Session, act: Act, *, token: str, factors: Sequence[Factor] =
     return _with_another_token(session, act, row)
 
 
-def _with_another_token(session: Session, act: Act, row: SignInSession) -> Entered:
+def _with_another_token(session: Session, act: Actor, row: SignInSession) -> SessionGrant:
     token = secrets.token_urlsafe(32)
     row.former_hash, row.token_hash, row.renewed_at = row.token_hash, token_hash(token), act.at
     session.flush()
-    return Entered(token, row.id, row.person_id, session.get_one(Person, row.person_id).language)
+    return SessionGrant(token, row.id, row.person_id, session.get_one(Person, row.person_id).language)
 
 
 class TokenState(StrEnum):
@@ -157,7 +171,7 @@ class TokenState(StrEnum):
     dead = "dead"
 
 
-def token_state(session: Session, act: Act, *, token: str) -> TokenState:
+def token_state(session: Session, act: Actor, *, token: str) -> TokenState:
     """Whether a token opens a session, was just replaced by a newer one, or is worth nothing.
 
     One that was replaced opens nothing either; but whoever has it may be the same browser, in which a
@@ -193,7 +207,7 @@ def is_live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.Colu
     )
 
 
-def sign_out(session: Session, act: Act, *, token: str) -> None:
+def sign_out(session: Session, act: Actor, *, token: str) -> None:
     """End a session; silently if it has ended."""
     revoke(session, act, SignInSession.token_hash == token_hash(token))
 
@@ -218,7 +232,7 @@ def load_session(session: Session, token: str, at: datetime, *, touch: bool = Tr
         return None
     if touch and at - row.last_seen_at >= _TOUCH:
         try:
-            db.run(_touch, system_act(at), session_id=row.id)
+            db.run(_touch, system_actor(at), session_id=row.id)
         except (DBAPIError, Busy):
             logging.getLogger(__name__).exception("it is not written down that a session was used")
     return _session_view(row, person=row)
@@ -226,13 +240,24 @@ def load_session(session: Session, token: str, at: datetime, *, touch: bool = Tr
 
 def _session_view(row: SignInSession, person: Person) -> SessionView:
     return SessionView(
-        row.id, row.person_id, person.name, person.email, person.language, row.seat_id, row.created_at,
-        row.last_seen_at, factors_of(row.factors), row.address, row.user_agent, person.calendar,
-        person.timezone, person.appearance,
-    )  # fmt: skip
+        row.id,
+        row.person_id,
+        person.name,
+        person.email,
+        person.language,
+        row.seat_id,
+        row.created_at,
+        row.last_seen_at,
+        factors_of(row.factors),
+        row.address,
+        row.user_agent,
+        person.calendar,
+        person.timezone,
+        person.appearance,
+    )
 
 
-def _touch(session: Session, act: Act, *, session_id: str) -> None:
+def _touch(session: Session, act: Actor, *, session_id: str) -> None:
     # In one statement, and never on a revoked session: two requests at once cannot undo a sign-out.
     session.execute(
         sa.update(SignInSession)
@@ -245,7 +270,7 @@ def _touch(session: Session, act: Act, *, session_id: str) -> None:
     )
 
 
-def revoke(session: Session, act: Act, *where: sa.ColumnElement[bool]) -> int:
+def revoke(session: Session, act: Actor, *where: sa.ColumnElement[bool]) -> int:
     """End the sessions that match (for this room); how many."""
     ended = session.scalars(
         sa.update(SignInSession)
@@ -267,9 +292,9 @@ def _alive(at: datetime) -> tuple[sa.ColumnElement[bool], ...]:
     )
 
 
-def list_sessions(session: Session, act: Act) -> tuple[SessionView, ...]:
+def list_sessions(session: Session, act: Actor) -> tuple[SessionView, ...]:
     """One's own live sessions, newest first."""
-    own(act)
+    current_person(act)
     rows = session.scalars(
         sa.select(SignInSession)
         .where(SignInSession.person_id == act.person_id, *_alive(act.at))
@@ -279,25 +304,25 @@ def list_sessions(session: Session, act: Act) -> tuple[SessionView, ...]:
     return tuple(_session_view(row, person) for row in rows)
 
 
-def revoke_session(session: Session, act: Act, *, session_id: str) -> None:
+def revoke_session(session: Session, act: Actor, *, session_id: str) -> None:
     """End one of one's own sessions. Raises `NotFound` for anybody else's."""
-    own(act)
-    require(act, Permission.session_end, about=about_of(session_id))
+    current_person(act)
+    require_permission(act, Permission.session_end, about=step_up_binding(session_id))
     if not revoke(session, act, SignInSession.id == session_id, SignInSession.person_id == act.person_id):
         raise NotFound
 
 
-def revoke_others(session: Session, act: Act, *, but: str | None) -> int:
+def revoke_others(session: Session, act: Actor, *, but: str | None) -> int:
     """End all of one's own sessions *but* one, which may be None; how many."""
-    person_id = own(act)
-    require(act, Permission.session_end, about=about_of(OTHERS))
+    person_id = current_person(act)
+    require_permission(act, Permission.session_end, about=step_up_binding(OTHERS))
     ended = revoke(session, act, SignInSession.person_id == person_id, SignInSession.id != (but or ""))
     if ended:
         activity.note(session, act, person_id, EventKind.sessions_ended)
     return ended
 
 
-def revoke_all_of(session: Session, act: Act, *, person_id: str) -> int:
+def revoke_all_of(session: Session, act: Actor, *, person_id: str) -> int:
     """End all sessions of somebody; how many. For other rooms, which have checked that the act may."""
     ended = revoke(session, act, SignInSession.person_id == person_id)
     if ended:
@@ -305,13 +330,15 @@ def revoke_all_of(session: Session, act: Act, *, person_id: str) -> int:
     return ended
 
 
-def count_sessions(session: Session, act: Act, *, person_id: str) -> int:
+def count_sessions(session: Session, act: Actor, *, person_id: str) -> int:
     """How many live sessions somebody has. For other rooms, which have checked that the act may know."""
     query = sa.select(sa.func.count()).select_from(SignInSession).where(*_alive(act.at))
     return session.scalar(query.where(SignInSession.person_id == person_id)) or 0
 
 
-def revoke_sessions_of_seat(session: Session, act: Act, *, seat_id: str, person_id: str | None = None) -> int:
+def revoke_sessions_of_seat(
+    session: Session, act: Actor, *, seat_id: str, person_id: str | None = None
+) -> int:
     """End the sessions that act from a seat (it has ended, or its roles have changed); how many.
 
     With *person_id*, its holder's, those too for which no seat was chosen yet: they act from the only one.
@@ -321,7 +348,7 @@ def revoke_sessions_of_seat(session: Session, act: Act, *, seat_id: str, person_
     return revoke(session, act, sa.or_(chosen, unchosen) if person_id else chosen)
 
 
-def set_seat(session: Session, act: Act, *, session_id: str, seat_id: str) -> Entered:
+def set_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> SessionGrant:
     """Let one's session act from *seat_id*, under another token; `portal.members` checked whose it is."""
     row = db.lock(session, SignInSession, session_id)
     if row.person_id != act.person_id or row.revoked_at is not None:
@@ -330,7 +357,7 @@ def set_seat(session: Session, act: Act, *, session_id: str, seat_id: str) -> En
     return _with_another_token(session, act, row)
 
 
-def sweep(session: Session, act: Act, *, kept: timedelta) -> int:
+def sweep(session: Session, act: Actor, *, kept: timedelta) -> int:
     """Forget sessions that ended longer ago than they are *kept*, with their proofs; how many."""
     past = act.at - kept
     gone = sa.delete(SignInSession).where(

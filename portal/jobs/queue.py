@@ -16,13 +16,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.correlation import cause
-from portal.core.errors import Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import StaleDataError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.jobs.models import JOB_MOVES, Job, JobState
 
 LEASE: Final = timedelta(seconds=60)
@@ -76,7 +76,7 @@ def requeue(session: Session, kind: str, key: str, payload: Mapping[str, Any], r
         sa.select(Job).where(Job.key == key).with_for_update().execution_options(populate_existing=True)
     ).one()
     if job.state is JobState.dead:
-        job.state = move(JOB_MOVES, job.state, JobState.ready, say("The job"))
+        job.state = transition(JOB_MOVES, job.state, JobState.ready, msg("The job"))
     if job.state is JobState.ready:
         job.attempts, job.run_at = 0, run_at
         session.flush()
@@ -92,7 +92,7 @@ def _due(at: datetime, kinds: Collection[str]) -> sa.ColumnElement[bool]:
     )
 
 
-def is_waiting(session: Session, act: Act, *, kinds: Collection[str]) -> bool:
+def is_waiting(session: Session, act: Actor, *, kinds: Collection[str]) -> bool:
     """Whether `claim` would find something: a look that an idle worker can afford at any time."""
     return bool(_waiting(session, act.at, tuple(kinds)))
 
@@ -103,7 +103,7 @@ def _waiting(at: datetime, kinds: tuple[str, ...]) -> sa.Executable:
 
 
 def claim(
-    session: Session, act: Act, *, owner: str, kinds: Collection[str], endless: Collection[str] = ()
+    session: Session, act: Actor, *, owner: str, kinds: Collection[str], endless: Collection[str] = ()
 ) -> Taken | None:
     """Lease the job that has waited longest among *kinds* to *owner*; None if none is due.
 
@@ -117,21 +117,21 @@ def claim(
             _put_down(job, act, endless=job.kind in endless)
             session.flush()
             continue
-        job.state = move(JOB_MOVES, job.state, JobState.running, say("The job"))
+        job.state = transition(JOB_MOVES, job.state, JobState.running, msg("The job"))
         job.attempts += 1
         job.lease_owner, job.lease_until = owner, act.at + LEASE
         return Taken(job.id, job.kind, job.key, job.payload, job.attempts, job.request_id or act.request_id)
     return None
 
 
-def _put_down(job: Job, act: Act, *, endless: bool) -> None:
-    job.state = move(JOB_MOVES, job.state, JobState.ready if endless else JobState.dead, say("The job"))
+def _put_down(job: Job, act: Actor, *, endless: bool) -> None:
+    job.state = transition(JOB_MOVES, job.state, JobState.ready if endless else JobState.dead, msg("The job"))
     job.run_at = act.at + delay(job.attempts)
     job.lease_owner, job.lease_until = None, None
     job.last_error = "the worker that had it fell silent, again and again"
 
 
-def begin_slot(session: Session, act: Act, *, kind: str, slot: datetime, owner: str) -> Taken | None:
+def begin_slot(session: Session, act: Actor, *, kind: str, slot: datetime, owner: str) -> Taken | None:
     """Lease the periodic job *kind* of the time *slot* to *owner*; None if another worker has or had it.
 
     Also None while an earlier slot of the same kind is still being worked on. Earlier slots that are
@@ -143,9 +143,12 @@ def begin_slot(session: Session, act: Act, *, kind: str, slot: datetime, owner: 
         return None
     key = f"{kind}@{slot:%Y-%m-%dT%H:%M:%SZ}"
     lease = {
-        "state": JobState.running, "attempts": 1, "lease_owner": owner, "lease_until": act.at + LEASE,
+        "state": JobState.running,
+        "attempts": 1,
+        "lease_owner": owner,
+        "lease_until": act.at + LEASE,
         "request_id": act.request_id,
-    }  # fmt: skip
+    }
     new = session.scalar(_insert(session, kind, key, {}, slot, **lease))
     if new is None:
         return None
@@ -163,13 +166,13 @@ def _held(taken: Taken, owner: str) -> sa.ColumnElement[bool]:
     )
 
 
-def heartbeat(session: Session, act: Act, *, taken: Taken, owner: str) -> bool:
+def heartbeat(session: Session, act: Actor, *, taken: Taken, owner: str) -> bool:
     """Prolong the lease; False if it is lost."""
     update = sa.update(Job).where(_held(taken, owner)).values(lease_until=act.at + LEASE).returning(Job.id)
     return session.scalar(update) is not None
 
 
-def finish(session: Session, _act: Act, *, taken: Taken, owner: str) -> bool:
+def finish(session: Session, _act: Actor, *, taken: Taken, owner: str) -> bool:
     """The job is done; False if the lease was lost meanwhile, and another does it again."""
     values = {"state": JobState.done, "lease_owner": None, "lease_until": None, "last_error": None}
     return (
@@ -177,16 +180,21 @@ def finish(session: Session, _act: Act, *, taken: Taken, owner: str) -> bool:
     )
 
 
-def fail(session: Session, act: Act, *, taken: Taken, owner: str, error: str, endless: bool = False) -> bool:
+def fail(
+    session: Session, act: Actor, *, taken: Taken, owner: str, error: str, endless: bool = False
+) -> bool:
     """The attempt failed: try again after a growing, jittered delay, or give up after `ATTEMPTS`.
 
     What is *endless* is never given up. False if the lease was lost meanwhile.
     """
     state = JobState.ready if endless or taken.attempts < ATTEMPTS else JobState.dead
     values = {
-        "state": state, "run_at": act.at + delay(taken.attempts), "lease_owner": None, "lease_until": None,
+        "state": state,
+        "run_at": act.at + delay(taken.attempts),
+        "lease_owner": None,
+        "lease_until": None,
         "last_error": error[:500],
-    }  # fmt: skip
+    }
     return (
         session.scalar(sa.update(Job).where(_held(taken, owner)).values(values).returning(Job.id)) is not None
     )
@@ -210,7 +218,7 @@ class Backlog:
     given_up: int
 
 
-def backlog(session: Session, act: Act) -> Backlog:
+def backlog(session: Session, act: Actor) -> Backlog:
     """How the queue stands at the time of *act*. What is planned for later does not wait."""
     due = sa.or_(
         sa.and_(Job.state == JobState.ready, Job.run_at <= act.at),
@@ -221,33 +229,35 @@ def backlog(session: Session, act: Act) -> Backlog:
     return Backlog(waiting, act.at - first if first else timedelta(0), dead)
 
 
-def given_up(session: Session, act: Act) -> Mapping[str, int]:
+def given_up(session: Session, act: Actor) -> Mapping[str, int]:
     """How many jobs are not tried any more, by kind. Not why: an error may quote anybody's data."""
-    require(act, Permission.messages_read)
+    require_permission(act, Permission.messages_read)
     query = sa.select(Job.kind, sa.func.count()).where(Job.state == JobState.dead).group_by(Job.kind)
     return dict(session.execute(query.order_by(Job.kind)).tuples().all())
 
 
-def try_again(session: Session, act: Act) -> int:
+def try_again(session: Session, act: Actor) -> int:
     """Have all jobs that were given up begun anew, each with all its `ATTEMPTS`; how many."""
-    require(act, Permission.messages_repeat)
+    require_permission(act, Permission.messages_repeat)
     dead = sa.update(Job).where(Job.state == JobState.dead).returning(Job.id)
     return len(session.scalars(dead.values(state=JobState.ready, attempts=0, run_at=act.at)).all())
 
 
-def dismiss(session: Session, act: Act, *, shown: int | None = None) -> Sequence[str]:
+def dismiss(session: Session, act: Actor, *, shown: int | None = None) -> Sequence[str]:
     """Forget all jobs that were given up, with their errors, which may quote anybody's data; their kinds.
 
-    *shown*: how many a page told of; None: no page did. Raises `Stale` where there are more by now.
+    *shown*: how many a page told of; None: no page did. Raises `StaleDataError` where there are more by now.
     """
-    require(act, Permission.messages_repeat)
+    require_permission(act, Permission.messages_repeat)
     gone = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.kind)).all()
     if shown is not None and len(gone) > shown:
-        raise Stale(say("More work was given up since you opened this page. Load it again, and look."))
+        raise StaleDataError(
+            msg("More work was given up since you opened this page. Load it again, and look.")
+        )
     return gone
 
 
-def in_trouble(session: Session, _act: Act) -> tuple[str, ...]:
+def in_trouble(session: Session, _act: Actor) -> tuple[str, ...]:
     """The jobs that were given up or go on failing, as ``key: reason`` (for `doctor`)."""
     lasting = sa.and_(Job.state != JobState.done, Job.attempts >= ATTEMPTS, Job.last_error.is_not(None))
     rows = session.execute(

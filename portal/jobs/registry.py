@@ -7,7 +7,7 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 from enum import Enum, auto
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.worker import Due, Handler, Periodic, Worker
 
 
@@ -37,7 +37,7 @@ class JobRegistry:
             self._retry_forever.add(kind)
 
     def add_periodic(
-        self, lane: Lane, kind: str, *, every: timedelta, run: Callable[[Act], bool | None], due: Due
+        self, lane: Lane, kind: str, *, every: timedelta, run: Callable[[Actor], bool | None], due: Due
     ) -> None:
         """Call *run* once per period if *due* finds work. *run* returns True if more work may be left."""
         self._schedule[lane].append(Periodic(kind, every, lambda act, _payload: run(act), due))
@@ -53,7 +53,7 @@ def throttle_check(interval: timedelta, due: Due) -> Due:
     """Call *due* at most once per *interval*. For checks that list files, which may be in remote storage."""
     last_checked: datetime | None = None
 
-    def check(act: Act) -> bool:
+    def check(act: Actor) -> bool:
         nonlocal last_checked
         if last_checked is not None and abs(act.at - last_checked) < interval:
             return False

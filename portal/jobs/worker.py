@@ -20,21 +20,21 @@ from typing import Any, Final
 from sqlalchemy.exc import SQLAlchemyError
 
 from portal import db
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.correlation import caused_by
-from portal.core.errors import Refused
+from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.jobs.queue import Taken
 
 log = logging.getLogger(__name__)
 
-Handler = Callable[[Act, Mapping[str, Any]], object]
+Handler = Callable[[Actor, Mapping[str, Any]], object]
 """Does one job: with the system's act and the payload. Uses `db.run` itself; may be called twice.
 
 Of periodic work, the answer says whether something was done, so that there may be more.
 """
-Due = Callable[[Act], bool]
+Due = Callable[[Actor], bool]
 """Whether periodic work has anything to do: a look that writes nothing."""
 Clock = Callable[[], datetime]
 
@@ -110,7 +110,7 @@ class Worker:
         return True
 
     def _begin(self, periodic: Periodic, clock: Clock) -> None:
-        act = system_act(clock())
+        act = system_actor(clock())
         slot = periodic.slot(act.at)
         if self._slots.get(periodic.kind) == slot:
             return
@@ -123,7 +123,7 @@ class Worker:
 
     def _claim(self, at: datetime) -> Taken | None:
         """The next job. A look comes first: a write transaction is a lock and a wait for the disk."""
-        act, kinds = system_act(at), tuple(self._handlers)
+        act, kinds = system_actor(at), tuple(self._handlers)
         if not db.read(queue.is_waiting, act, kinds=kinds):
             return None
         return db.run(queue.claim, act, owner=self.owner, kinds=kinds, endless=self._endless)
@@ -137,7 +137,7 @@ class Worker:
         clock, count = _clock(at), 0
         while True:
             before = count
-            more = [bool(periodic.handler(system_act(clock()), {})) for periodic in self._schedule]
+            more = [bool(periodic.handler(system_actor(clock()), {})) for periodic in self._schedule]
             while taken := self._claim(clock()):
                 self._do(taken, clock())
                 count += 1
@@ -151,7 +151,7 @@ class Worker:
             try:
                 busy = self.run_once()
                 trouble = 0
-            except (SQLAlchemyError, Refused, OSError):
+            except (SQLAlchemyError, PortalError, OSError):
                 trouble += 1
                 log.exception("the worker cannot work; trying again")
                 stop.wait(min(trouble, 5))  # no longer: letters and receipts wait for the next try
@@ -172,23 +172,32 @@ class Worker:
         error = None
         with self._heartbeats(taken, now):
             try:
-                self._handlers[taken.kind](system_act(at), taken.payload)
+                self._handlers[taken.kind](system_actor(at), taken.payload)
             except Exception as trouble:
                 # Not the key: it may be what lets somebody in.
                 log.exception("job %s (%s) failed, attempt %s", taken.id, taken.kind, taken.attempts)
                 error = f"{type(trouble).__name__}: {trouble}"
         if error is None:
-            held = db.run(queue.finish, system_act(now()), taken=taken, owner=self.owner)
+            held = db.run(queue.finish, system_actor(now()), taken=taken, owner=self.owner)
         else:
             held = db.run(
-                queue.fail, system_act(now()), taken=taken, owner=self.owner, error=error,
+                queue.fail,
+                system_actor(now()),
+                taken=taken,
+                owner=self.owner,
+                error=error,
                 endless=taken.kind in self._endless,
-            )  # fmt: skip
+            )
         if not held:
             log.warning("job %s (%s) was taken over by another worker meanwhile", taken.id, taken.kind)
-        facts = {"event": "job", "kind": taken.kind, "job": taken.id, "attempt": taken.attempts,
-                 "outcome": "done" if error is None else "failed",
-                 "ms": round(1000 * (time.monotonic() - begun), 1)}  # fmt: skip
+        facts = {
+            "event": "job",
+            "kind": taken.kind,
+            "job": taken.id,
+            "attempt": taken.attempts,
+            "outcome": "done" if error is None else "failed",
+            "ms": round(1000 * (time.monotonic() - begun), 1),
+        }
         log.info("job", extra={"facts": facts})
 
     @contextmanager
@@ -199,8 +208,8 @@ class Worker:
         def beat() -> None:
             while not over.wait(queue.LEASE.total_seconds() / 3):
                 try:
-                    db.run(queue.heartbeat, system_act(now()), taken=taken, owner=self.owner)
-                except (SQLAlchemyError, Refused):
+                    db.run(queue.heartbeat, system_actor(now()), taken=taken, owner=self.owner)
+                except (SQLAlchemyError, PortalError):
                     log.exception("no heartbeat for job %s (%s)", taken.id, taken.kind)
 
         thread = threading.Thread(target=beat, name=f"heartbeat {taken.kind}", daemon=True)

@@ -10,9 +10,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.jobs import queue
@@ -23,35 +23,35 @@ PUBLISH: Final = "letters.publish"
 """The kind of job that publishes a letter when its embargo ends."""
 
 
-def impose(session: Session, act: Act, *, issue_id: str, until: datetime) -> None:
+def impose(session: Session, act: Actor, *, issue_id: str, until: datetime) -> None:
     """Have the letter published at *until* (aware), in place of any time set before.
 
-    Raises `Invalid` for a time that has passed, `Conflict` for a letter that could not be published.
+    Raises `ValidationError` for a time that has passed, `Conflict` for a letter that could not be published.
     """
-    require(act, Permission.letter_publish)
+    require_permission(act, Permission.letter_publish)
     service.require_first_published(session, _unpublished(session, issue_id))
     if until <= act.at:
-        raise Invalid([Problem("until", say("Choose a time that is still to come."))])
+        raise ValidationError([FieldError("until", msg("Choose a time that is still to come."))])
     session.merge(Embargo(issue_id=issue_id, until=until))
     queue.add(session, PUBLISH, f"{PUBLISH}:{new_id()}", {"issue_id": issue_id}, until)
     log.append(session, act, "letters:embargo:set", issue_id, {"until": until.isoformat()})
 
 
-def cancel(session: Session, act: Act, *, issue_id: str) -> None:
+def cancel(session: Session, act: Actor, *, issue_id: str) -> None:
     """The letter stays unpublished until staff publishes it. Raises `Conflict` where that is too late."""
-    require(act, Permission.letter_publish)
+    require_permission(act, Permission.letter_publish)
     _unpublished(session, issue_id)
     if (embargo := session.get(Embargo, issue_id)) is not None:
         session.delete(embargo)
         log.append(session, act, "letters:embargo:cancelled", issue_id, {})
 
 
-def publisher(act: Act, payload: Mapping[str, Any]) -> None:
+def publisher(act: Actor, payload: Mapping[str, Any]) -> None:
     """The job. It does nothing where the embargo was put off or cancelled, or the letter withdrawn."""
     db.run(_publish_if_due, act, issue_id=payload["issue_id"])
 
 
-def _publish_if_due(session: Session, act: Act, *, issue_id: str) -> None:
+def _publish_if_due(session: Session, act: Actor, *, issue_id: str) -> None:
     db.lock(session, Issue, issue_id)
     until = service.embargo_of(session, issue_id)
     if until is not None and until <= act.at:
@@ -61,5 +61,5 @@ def _publish_if_due(session: Session, act: Act, *, issue_id: str) -> None:
 def _unpublished(session: Session, issue_id: str) -> Issue:
     row = db.lock(session, Issue, issue_id)
     if row.state is not IssueState.sealed:
-        raise Conflict(say("An embargo is for a letter that is sealed, stands, and is not published yet."))
+        raise Conflict(msg("An embargo is for a letter that is sealed, stands, and is not published yet."))
     return row

@@ -17,7 +17,7 @@ from portal.lib.storage.store import FileStore
 
 
 @dataclass(frozen=True)
-class House:
+class Installation:
     """What issuing and checking need besides the database. ``passing`` are files of some days only."""
 
     settings: Settings
@@ -41,7 +41,7 @@ class House:
         return {"origin": self.log_key.origin, "vkey": self.log_key.vkey}
 
 
-def open_house(settings: Settings) -> House:
+def open_house(settings: Settings) -> Installation:
     """Load the keys, making those that an installation may make itself.
 
     Raises `portal.letters.seal.signer.BadSealKey` where the seal's key cannot be used, and
@@ -49,7 +49,7 @@ def open_house(settings: Settings) -> House:
     """
     keys = settings.keys_dir
     keys.mkdir(parents=True, exist_ok=True, mode=0o700)
-    return House(
+    return Installation(
         settings=settings,
         log_key=load_or_make_signer(
             keys / "log.seed",

@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
 from portal.letters import embargo
 from portal.letters.bundles import tasks as bundles
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.issuance import archive, preview
 from portal.letters.issuance import service as issuance
 from portal.tasks.runner import Work
 
 
-def register_jobs(jobs: JobRegistry, installation: House) -> None:
-    def seal(act: Act, payload: Mapping[str, Any]) -> None:
+def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
+    def seal(act: Actor, payload: Mapping[str, Any]) -> None:
         issuance.seal(act, issue_id=payload["issue_id"], house=installation)
 
-    def add_archival_copy(act: Act, payload: Mapping[str, Any]) -> None:
+    def add_archival_copy(act: Actor, payload: Mapping[str, Any]) -> None:
         archive.archive(act, issue_id=payload["issue_id"], number=payload["number"], house=installation)
 
     # A letter that has its reference number must be completed, however many attempts that takes.
@@ -28,5 +28,5 @@ def register_jobs(jobs: JobRegistry, installation: House) -> None:
     jobs.add_handler(Lane.slow, embargo.PUBLISH, embargo.publisher)
 
 
-def get_task_handlers(installation: House) -> dict[str, Work]:
+def get_task_handlers(installation: Installation) -> dict[str, Work]:
     return {bundles.BUNDLE: bundles.bundler(installation), preview.DRAFT: preview.drafter(installation)}

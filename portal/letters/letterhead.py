@@ -11,10 +11,10 @@ from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.lib.pdf.image_resize import drawing, in_a_row, row_width
 from portal.lib.pdf.images import Unusable, described
@@ -29,13 +29,13 @@ _APART: Final = 32
 
 
 def change(
-    session: Session, act: Act, *, given: Mapping[str, bytes], removed: frozenset[str], files: FileStore
+    session: Session, act: Actor, *, given: Mapping[str, bytes], removed: frozenset[str], files: FileStore
 ) -> None:
     """Take the pictures *given* (by part of `SIZES`), and no longer those *removed*.
 
-    They are on disk before the change is committed. Raises `Invalid` for a file that is no picture.
+    They are on disk before the change is committed. Raises `ValidationError` for a file that is no picture.
     """
-    require(act, Permission.association_edit)
+    require_permission(act, Permission.association_edit)
     one = members.association(session)
     choices: dict[str, Any] = dict.fromkeys(removed)
     problems = []
@@ -43,17 +43,24 @@ def change(
         try:
             picture = drawing(data, SIZES[part])
         except Unusable:
-            words = say("This file is no picture. Choose a PNG, JPEG, WebP or GIF file.")
-            problems.append(Problem(part, words))
+            words = msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file.")
+            problems.append(FieldError(part, words))
             continue
         files.put(picture)
         choices[part] = described(picture)
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     members.set_association(
-        session, act, names=one.names, code=one.code, address=one.address, contact=one.contact,
-        language=one.language, order_rule=one.order_rule, choices=choices,
-    )  # fmt: skip
+        session,
+        act,
+        names=one.names,
+        code=one.code,
+        address=one.address,
+        contact=one.contact,
+        language=one.language,
+        order_rule=one.order_rule,
+        choices=choices,
+    )
 
 
 @dataclass(frozen=True)
@@ -74,9 +81,9 @@ def shown(pictures: Mapping[str, Mapping[str, Any]]) -> Shown | None:
     return Shown(row_width(sizes, _HEIGHT, _APART), _HEIGHT, digest[7:19])
 
 
-def picture(session: Session, act: Act, *, files: FileStore) -> bytes:
+def picture(session: Session, act: Actor, *, files: FileStore) -> bytes:
     """Logo and seal side by side, as a PNG file; `NotFound` where there is neither."""
-    require(act, Permission.member_read)
+    require_permission(act, Permission.member_read)
     found = members.association(session).pictures
     if not found:
         raise NotFound

@@ -5,11 +5,11 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.letters.models import Issue
 
 
-def seal_seconds(session: Session, _act: Act) -> tuple[float, ...]:
+def seal_seconds(session: Session, _act: Actor) -> tuple[float, ...]:
     """Of each letter that has its seal, the seconds from its number to its seal. There are hundreds."""
     rows = session.execute(sa.select(Issue.reserved_at, Issue.sealed_at).where(Issue.sealed_at.is_not(None)))
     return tuple((sealed - reserved).total_seconds() for reserved, sealed in rows if sealed is not None)

@@ -13,12 +13,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.dates import on
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.letters.models import STANDING, TRANSITIONS, ArchivalCopy, Edition, Embargo, Issue, IssueState
 from portal.letters.register import queries
 from portal.letters.register.addenda import Sequel
@@ -43,16 +43,16 @@ class CopyView:
     within: int
 
     @property
-    def sentence(self) -> Sentence:
+    def sentence(self) -> LazyMessage:
         """What the file is."""
         day = on(self.stamped_at.date())
         if self.revocation:
-            return say(
+            return msg(
                 "This is an archival copy: the letter as issued, and behind it what its seal can be checked "
                 "with in later years, time-stamped on %(day)s.",
                 day=day,
             )
-        return say(
+        return msg(
             "This is an archival copy: the letter as issued, time-stamped once more on %(day)s. It cannot "
             "say whether the seal’s certificate was revoked: the certificate names nobody to ask.",
             day=day,
@@ -157,12 +157,12 @@ class PublicLetterPage:
 # --- after sealing --------------------------------------------------------------------------------
 
 
-def publish(session: Session, act: Act, *, issue_id: str) -> IssueView:
+def publish(session: Session, act: Actor, *, issue_id: str) -> IssueView:
     """Put the public edition on the public page. Raises `Conflict`, also under an embargo."""
-    require(act, Permission.letter_publish)
+    require_permission(act, Permission.letter_publish)
     require_first_published(session, db.lock(session, Issue, issue_id))
     if (until := embargo_of(session, issue_id)) is not None and act.at < until:
-        raise Conflict(say("The letter is under embargo. To publish it now, cancel the embargo first."))
+        raise Conflict(msg("The letter is under embargo. To publish it now, cancel the embargo first."))
     return _step(session, act, issue_id, IssueState.published)
 
 
@@ -182,11 +182,11 @@ def require_first_published(session: Session, row: Issue) -> None:
         return
     first = queries.numbered(session, reference)
     if first.published_at is None:
-        raise Conflict(say("Publish %(reference)s first: this supplement has its text.", reference=reference))
+        raise Conflict(msg("Publish %(reference)s first: this supplement has its text.", reference=reference))
     for one in takewhile(lambda one: one.id != row.id, queries.supplements(session, first)):
         if one.state is IssueState.sealed:
             raise Conflict(
-                say(
+                msg(
                     "Publish %(reference)s first: this supplement counts its members.",
                     reference=one.reference,
                 )
@@ -196,29 +196,29 @@ def require_first_published(session: Session, row: Issue) -> None:
 def require_standing(view: IssueView) -> None:
     """Raises `Conflict` for a letter that is not sealed yet, or no longer stands."""
     if view.state == IssueState.reserved:
-        raise Conflict(say("The letter is not sealed yet; ask again in a minute."))
+        raise Conflict(msg("The letter is not sealed yet; ask again in a minute."))
     if not view.stands:
-        raise Conflict(say("%(reference)s no longer stands.", reference=view.reference))
+        raise Conflict(msg("%(reference)s no longer stands.", reference=view.reference))
 
 
-def withdraw(session: Session, act: Act, *, issue_id: str, reason: str, successor: str = "") -> IssueView:
+def withdraw(session: Session, act: Actor, *, issue_id: str, reason: str, successor: str = "") -> IssueView:
     """Say in the register that the letter no longer stands, and why; nothing is erased.
 
     With a *successor*, one of its `successors`, it is superseded by that letter. Raises `Conflict`.
     """
-    require(act, Permission.letter_withdraw, about=about_of(issue_id))
+    require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     if not reason.strip():
-        raise Conflict(say("Say why the letter is withdrawn; whoever checks it will read this."))
+        raise Conflict(msg("Say why the letter is withdrawn; whoever checks it will read this."))
     if not successor:
         return _step(session, act, issue_id, IssueState.withdrawn, reason.strip())
     if successor not in successors(session, act, issue_id=issue_id):
-        raise Conflict(say("Only a later letter of this campaign that still stands can take its place."))
+        raise Conflict(msg("Only a later letter of this campaign that still stands can take its place."))
     return _step(session, act, issue_id, IssueState.superseded, reason.strip(), successor)
 
 
-def successors(session: Session, act: Act, *, issue_id: str) -> tuple[str, ...]:
+def successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...]:
     """The references of the letters that could take its place: later ones of the campaign that stand."""
-    require(act, Permission.letter_withdraw, to_look=True)
+    require_permission(act, Permission.letter_withdraw, to_look=True)
     old = session.get(Issue, issue_id)
     if old is None:
         raise NotFound
@@ -233,11 +233,16 @@ def successors(session: Session, act: Act, *, issue_id: str) -> tuple[str, ...]:
 
 
 def _step(
-    session: Session, act: Act, issue_id: str, new: IssueState, reason: str = "", successor: str | None = None
+    session: Session,
+    act: Actor,
+    issue_id: str,
+    new: IssueState,
+    reason: str = "",
+    successor: str | None = None,
 ) -> IssueView:
     issue = db.lock(session, Issue, issue_id)
-    what = say("The letter %(reference)s", reference=issue.reference)
-    issue.state = move(TRANSITIONS, issue.state, new, what)
+    what = msg("The letter %(reference)s", reference=issue.reference)
+    issue.state = transition(TRANSITIONS, issue.state, new, what)
     if new == IssueState.published:
         issue.published_at = act.at
     else:
@@ -256,7 +261,7 @@ def _step(
 # --- reading --------------------------------------------------------------------------------------
 
 
-def issue(session: Session, act: Act, issue_id: str) -> IssueView:
+def issue(session: Session, act: Actor, issue_id: str) -> IssueView:
     """One issue, for staff and for members on its roll; `NotFound` for everybody else."""
     row = session.get(Issue, issue_id)
     if row is None:
@@ -275,9 +280,9 @@ class Reference:
     state: str
 
 
-def references(session: Session, act: Act) -> tuple[Reference, ...]:
+def references(session: Session, act: Actor) -> tuple[Reference, ...]:
     """The issues that `issue` would give, for staff all, for a member those it is on the roll of."""
-    require(act, Permission.issue_read)
+    require_permission(act, Permission.issue_read)
     query = sa.select(Issue.id, Issue.letter_id, Issue.reference, Issue.state)
     if not act.is_staff:
         query = query.where(Issue.round_id.in_(tally.rounds_on_roll(session, act.member_id or "")))
@@ -286,14 +291,14 @@ def references(session: Session, act: Act) -> tuple[Reference, ...]:
     )
 
 
-@db.once
+@db.cached_query
 def issue_of_letter(session: Session, letter_id: str) -> IssueView | None:
     """The issue of a letter, or None before it is reserved. Access is the caller's."""
     row = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()
     return view_of(session, row) if row else None
 
 
-@db.once
+@db.cached_query
 def issues_of_campaign(session: Session, campaign_id: str) -> tuple[IssueView, ...]:
     """The campaign's issues, oldest first. Access is the caller's."""
     rows = session.scalars(
@@ -302,16 +307,18 @@ def issues_of_campaign(session: Session, campaign_id: str) -> tuple[IssueView, .
     return tuple(view_of(session, row) for row in rows)
 
 
-def full_record_of(session: Session, act: Act, issue_id: str) -> Mapping[str, Any]:
+def full_record_of(session: Session, act: Actor, issue_id: str) -> Mapping[str, Any]:
     """The full record, which never leaves the association."""
-    require(act, Permission.record_read)
+    require_permission(act, Permission.record_read)
     row = session.get(Issue, issue_id)
     if row is None:
         raise NotFound
     return dict(row.record)
 
 
-def edition(session: Session, act: Act, *, issue_id: str, name: str) -> tuple[EditionView, Mapping[str, Any]]:
+def edition(
+    session: Session, act: Actor, *, issue_id: str, name: str
+) -> tuple[EditionView, Mapping[str, Any]]:
     """A registered edition and its projection, for whoever may have it.
 
     Staff have both; members on the roll have the public one, and those that signed the addressee edition
@@ -329,7 +336,7 @@ def edition(session: Session, act: Act, *, issue_id: str, name: str) -> tuple[Ed
     return _edition_view(found, latest_copies(session, issue_id).get(name)), found.projection
 
 
-def may_read(session: Session, act: Act, issue_id: str, name: str) -> bool:
+def may_read(session: Session, act: Actor, issue_id: str, name: str) -> bool:
     """Whether the seat may have this edition of an issue that it sees.
 
     The addressee's names companies that want no publicity: it is not for one that stayed out itself.
@@ -380,10 +387,18 @@ def _register_entry(session: Session, row: Issue, found: Edition) -> RegisterEnt
     after = queries.sequel_of(session, row, found.edition)
     withdrawn = of_edition(session, row, found.edition) if after.gone else Withdrawn()
     return RegisterEntry(
-        row.id, row.reference, found.edition, row.state.value, row.end_reason, found.projection,
-        found.projection["date"], row.published_at is not None, withdrawn,
-        successor=row.successor, sequel=after,
-    )  # fmt: skip
+        row.id,
+        row.reference,
+        found.edition,
+        row.state.value,
+        row.end_reason,
+        found.projection,
+        found.projection["date"],
+        row.published_at is not None,
+        withdrawn,
+        successor=row.successor,
+        sequel=after,
+    )
 
 
 def by_reference(session: Session, reference: str) -> RegisterEntry | None:
@@ -402,7 +417,7 @@ def by_reference(session: Session, reference: str) -> RegisterEntry | None:
     return replace(entry, end_reason=None, projection={}, withdrawn=Withdrawn(), sequel=Sequel())
 
 
-@db.once
+@db.cached_query
 def public_letters(session: Session) -> tuple[PublicLetter, ...]:
     """The letters that were published, the newest first (also those withdrawn since: nothing is erased)."""
     rows = session.execute(
@@ -425,16 +440,16 @@ def public_letter(session: Session, reference: str) -> PublicLetterPage:
     return _page(session, row, found.projection)
 
 
-def as_if_published(session: Session, act: Act, *, issue_id: str) -> PublicLetterPage:
+def as_if_published(session: Session, act: Actor, *, issue_id: str) -> PublicLetterPage:
     """What the public sees or would see, for whoever sees the issue. Raises `NotFound` until it is sealed."""
     _, projection = edition(session, act, issue_id=issue_id, name="public")
     page = _page(session, session.get_one(Issue, issue_id), projection)
     return replace(page, embargo=embargo_of(session, issue_id))
 
 
-def sequel(session: Session, act: Act, *, issue_id: str, name: str) -> Sequel:
+def sequel(session: Session, act: Actor, *, issue_id: str, name: str) -> Sequel:
     """What the holder of an edition is told of the time since; for staff. `NotFound` until it is sealed."""
-    require(act, Permission.record_read)
+    require_permission(act, Permission.record_read)
     edition(session, act, issue_id=issue_id, name=name)
     return queries.sequel_of(session, session.get_one(Issue, issue_id), name)
 
@@ -464,17 +479,22 @@ def _public(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
     )
 
 
-def _require_reader(session: Session, act: Act, row: Issue) -> None:
-    require(act, Permission.issue_read)
+def _require_reader(session: Session, act: Actor, row: Issue) -> None:
+    require_permission(act, Permission.issue_read)
     if not act.is_staff and act.member_id not in {one.member_id for one in tally.roll(session, row.round_id)}:
         raise NotFound
 
 
 def _edition_view(row: Edition, copy: ArchivalCopy | None) -> EditionView:
     return EditionView(
-        row.edition, row.file_digest, row.size, row.projection_digest, row.schedule_digest, row.projection,
+        row.edition,
+        row.file_digest,
+        row.size,
+        row.projection_digest,
+        row.schedule_digest,
+        row.projection,
         _copy_view(copy, row) if copy else None,
-    )  # fmt: skip
+    )
 
 
 def _copy_view(copy: ArchivalCopy, original: Edition) -> CopyView:

@@ -15,10 +15,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import follow_ups
 from portal.drafting.service import Supplemented, revision_of
@@ -50,7 +50,7 @@ class Outlook:
     unentered: int
 
 
-def outlook(session: Session, act: Act, *, issue_id: str) -> Outlook:
+def outlook(session: Session, act: Actor, *, issue_id: str) -> Outlook:
     """For staff. Raises `NotFound` until the letter is sealed."""
     sequel = service.sequel(session, act, issue_id=issue_id, name="addressee")
     row = session.get_one(Issue, issue_id)
@@ -62,23 +62,23 @@ def outlook(session: Session, act: Act, *, issue_id: str) -> Outlook:
 # --- members that join ----------------------------------------------------------------------------
 
 
-def begin(session: Session, act: Act, *, issue_id: str) -> str:
+def begin(session: Session, act: Actor, *, issue_id: str) -> str:
     """The id of the supplement letter by which members join: the one under way, else a new one.
 
     One at a time, so that no company is on the roll of two. Raises `Conflict` where the letter does not
     stand, is a supplement itself, or nobody is left to join.
     """
-    require(act, Permission.letter_create)
+    require_permission(act, Permission.letter_create)
     view = service.issue(session, act, issue_id)
     service.require_standing(view)
     if view.supplements:
-        raise Conflict(say("Members join the letter itself, %(reference)s.", reference=view.supplements))
-    campaigns.hold(session, view.campaign_id)
+        raise Conflict(msg("Members join the letter itself, %(reference)s.", reference=view.supplements))
+    campaigns.lock_campaign(session, view.campaign_id)
     row = session.get_one(Issue, issue_id)
     if pending := _pending(session, row):
         return pending
     if not _unsigned(session, row):
-        raise Conflict(say("All who take part have signed. Ask further members to take part first."))
+        raise Conflict(msg("All who take part have signed. Ask further members to take part first."))
     of = Supplemented(row.reference, row.record["date"], row.round_id, sorted(_signed(session, row)))
     text = revision_of(session, tally.text_of(session, row.letter_id, row.record["revision"]["digest"]).id)
     return follow_ups.supplement(session, act, letter_id=row.letter_id, text=text.document, of=of).id
@@ -112,13 +112,13 @@ def unentered(session: Session, issue: service.IssueView) -> list[str]:
     return [member for member in gone if member not in told]
 
 
-def enter(session: Session, act: Act, *, issue_id: str, kind: str, text: Mapping[str, str]) -> None:
+def enter(session: Session, act: Actor, *, issue_id: str, kind: str, text: Mapping[str, str]) -> None:
     """Enter a ``correction``, or the ``withdrawal`` of all who are `unentered`; *text* is by language.
 
-    Raises `Invalid` at ``text_<language>`` or ``kind``, `Conflict` where the letter does not stand or the
+    Raises `ValidationError` at ``text_<language>`` or ``kind``, `Conflict` where the letter does not stand or the
     entry is there already.
     """
-    require(act, Permission.letter_withdraw, about=about_of(issue_id))
+    require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     row = db.lock(session, Issue, issue_id)
     view = service.view_of(session, row)
     service.require_standing(view)
@@ -126,12 +126,14 @@ def enter(session: Session, act: Act, *, issue_id: str, kind: str, text: Mapping
     _check_words(session, row, words)
     if kind == NoticeKind.withdrawal:
         if not (gone := unentered(session, view)):
-            raise Conflict(say("No withdrawal waits for its entry. Only a member itself withdraws."))
+            raise Conflict(msg("No withdrawal waits for its entry. Only a member itself withdraws."))
         _add(session, act, row, NoticeKind.withdrawal, words, gone)
     elif kind != NoticeKind.correction or not words:
-        raise Invalid([Problem("kind", say("Say what is to be corrected, in one language at least."))])
+        raise ValidationError(
+            [FieldError("kind", msg("Say what is to be corrected, in one language at least."))]
+        )
     elif any(one.text == words for one in queries.notices(session, issue_id)):
-        raise Conflict(say("The register has this entry already."))
+        raise Conflict(msg("The register has this entry already."))
     else:
         _add(session, act, row, NoticeKind.correction, words, ())
 
@@ -150,12 +152,12 @@ def _check_words(session: Session, row: Issue, words: Mapping[str, str]) -> None
     for language, text in words.items():
         wrong = document.check_text(text, MAX_TEXT)
         if wrong is None and (names := mentioned(text, shown, everyone)):
-            wrong = say("%(name)s may not be named in public. Take the name out.", name=names[0])
+            wrong = msg("%(name)s may not be named in public. Take the name out.", name=names[0])
         if wrong is not None:
-            raise Invalid([Problem(f"text_{language}", wrong)])
+            raise ValidationError([FieldError(f"text_{language}", wrong)])
 
 
-def is_named(session: Session, act: Act, *, issue_id: str) -> bool:
+def is_named(session: Session, act: Actor, *, issue_id: str) -> bool:
     """Whether the public page of a sealed letter names the acting member. Raises `NotFound`."""
     if service.issue(session, act, issue_id).sealed_at is None:
         return False
@@ -164,28 +166,33 @@ def is_named(session: Session, act: Act, *, issue_id: str) -> bool:
     return act.member_id in {one["member"] for one in named if one["consent"] == "public"} - off.keys()
 
 
-def withdraw_name(session: Session, act: Act, *, issue_id: str) -> None:
+def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
     """The acting member has its name taken off the public page, which says that one was; its approval stays.
 
     Raises `Conflict` where the page does not name it.
     """
-    require(act, Permission.name_withdraw, about=about_of(issue_id))
+    require_permission(act, Permission.name_withdraw, about=step_up_binding(issue_id))
     row = db.lock(session, Issue, issue_id)
     if not is_named(session, act, issue_id=issue_id):
-        raise Conflict(say("The public page of this letter does not name your company."))
+        raise Conflict(msg("The public page of this letter does not name your company."))
     _add(session, act, row, NoticeKind.unnaming, {}, [act.member_id or ""])
 
 
 def _add(
-    session: Session, act: Act, row: Issue, kind: NoticeKind, text: Mapping[str, str], about: Sequence[str]
+    session: Session, act: Actor, row: Issue, kind: NoticeKind, text: Mapping[str, str], about: Sequence[str]
 ) -> None:
     """The next entry under a letter that is locked."""
     number = len(queries.notices(session, row.id)) + 1
     session.add(
         Notice(
-            issue_id=row.id, number=number, kind=kind, text=dict(text), members=list(about), at=act.at,
+            issue_id=row.id,
+            number=number,
+            kind=kind,
+            text=dict(text),
+            members=list(about),
+            at=act.at,
             entered_by=act.person_id,
         )
-    )  # fmt: skip
+    )
     payload = {"reference": row.reference, "number": number, "members": list(about), "text": digest_of(text)}
     log.append(session, act, f"letters:{kind.value}:entered", row.id, payload)

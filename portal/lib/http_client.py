@@ -21,14 +21,14 @@ from threading import Timer
 from typing import Final
 from urllib.parse import SplitResult, urlsplit
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 
 LOOPBACK_HOSTS: Final = frozenset({"127.0.0.1", "localhost", "::1"})
 
 
 @dataclass(frozen=True)
-class Reach:
+class EgressPolicy:
     """Where calls may go besides the public internet.
 
     *loopback*: this machine, there by plain http too (a portal on one's own machine, tests). *private*:
@@ -41,7 +41,7 @@ class Reach:
     plain: bool = False
 
 
-PUBLIC_ONLY: Final = Reach()
+PUBLIC_ONLY: Final = EgressPolicy()
 _PRIVATE: Final = tuple(
     ipaddress.ip_network(one) for one in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
 )
@@ -79,7 +79,7 @@ def _inner(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
     return ip
 
 
-def is_allowed(address: str, reach: Reach = PUBLIC_ONLY) -> bool:
+def is_allowed(address: str, reach: EgressPolicy = PUBLIC_ONLY) -> bool:
     """Whether a call may go to this IP address."""
     ip = _inner(address)
     if reach.loopback and ip.is_loopback:
@@ -92,7 +92,7 @@ def is_allowed(address: str, reach: Reach = PUBLIC_ONLY) -> bool:
 def checked_url(url: str, *, loopback: bool = False, plain: bool = False) -> SplitResult:
     """The parts of an address to call. With *loopback*, http to this machine is allowed; with *plain*, any.
 
-    Raises `Invalid` for anything but https with a host and without a user name.
+    Raises `ValidationError` for anything but https with a host and without a user name.
     """
     try:
         parts = urlsplit(url.strip())
@@ -101,8 +101,8 @@ def checked_url(url: str, *, loopback: bool = False, plain: bool = False) -> Spl
         parts, host = urlsplit(""), ""
     http = parts.scheme == "http" and (plain or (loopback and host in LOOPBACK_HOSTS))
     if not host or parts.username is not None or not (parts.scheme == "https" or http) or len(url) > 2_000:
-        raise Invalid(
-            [Problem("url", say("Give an address that begins with https:// and has no user name."))]
+        raise ValidationError(
+            [FieldError("url", msg("Give an address that begins with https:// and has no user name."))]
         )
     return parts
 
@@ -113,13 +113,13 @@ def call(
     *,
     headers: Mapping[str, str],
     body: bytes | None = None,
-    reach: Reach = PUBLIC_ONLY,
+    reach: EgressPolicy = PUBLIC_ONLY,
     seconds: float,
     most_bytes: int = 0,
 ) -> Answer:
     """One request and its answer, of which at most *most_bytes* are read (0: nothing is).
 
-    *seconds* is for all of it, from the connection to the last byte. Raises `Invalid` for an address that
+    *seconds* is for all of it, from the connection to the last byte. Raises `ValidationError` for an address that
     is not taken, `OSError` (`TimeoutError`, `TooLarge`), `HTTPException` or `ValueError` where no whole
     answer came.
     """
@@ -157,7 +157,7 @@ def _cut(sock: socket.socket, late: list[bool]) -> None:
         socket.socket.shutdown(sock, socket.SHUT_RDWR)
 
 
-def _resolved(parts: SplitResult, reach: Reach) -> tuple[str, int]:
+def _resolved(parts: SplitResult, reach: EgressPolicy) -> tuple[str, int]:
     assert parts.hostname is not None  # checked_url
     port = parts.port or (443 if parts.scheme == "https" else 80)
     found = socket.getaddrinfo(parts.hostname, port, type=socket.SOCK_STREAM)

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, Forbidden, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members.dto import SeatView
@@ -27,11 +27,11 @@ class AccountView:
     has_second: bool
 
 
-def _require(act: Act, person_id: str, *, to_look: bool = False) -> None:
-    require(act, Permission.person_manage, about=about_of(person_id), to_look=to_look)
+def _require(act: Actor, person_id: str, *, to_look: bool = False) -> None:
+    require_permission(act, Permission.person_manage, about=step_up_binding(person_id), to_look=to_look)
 
 
-def get_account(session: Session, act: Act, *, person_id: str) -> AccountView:
+def get_account(session: Session, act: Actor, *, person_id: str) -> AccountView:
     """A person's account, for an administrator. Raises `NotFound`."""
     _require(act, person_id, to_look=True)
     person = identity.people(session, [person_id]).get(person_id)
@@ -42,32 +42,32 @@ def get_account(session: Session, act: Act, *, person_id: str) -> AccountView:
     return AccountView(person, seats_of(session, person_id), sessions, second)
 
 
-def end_sessions(session: Session, act: Act, *, person_id: str) -> int:
+def end_sessions(session: Session, act: Actor, *, person_id: str) -> int:
     """Sign a person out everywhere; how many browsers."""
     _require(act, person_id)
     get_account(session, act, person_id=person_id)
     return identity.revoke_all_of(session, act, person_id=person_id)
 
 
-def disable_person(session: Session, act: Act, *, person_id: str) -> None:
+def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
     """Shut a person's account: sessions end, seats rest. Not one's own, not the last administrator's."""
     _require(act, person_id)
     if person_id == act.person_id:
-        raise Forbidden(say("Nobody disables their own account. Ask another administrator."))
+        raise Forbidden(msg("Nobody disables their own account. Ask another administrator."))
     get_account(session, act, person_id=person_id)
     if not _administrators(session, but=person_id):
-        raise Conflict(say("The association needs an administrator: make somebody else one first."))
+        raise Conflict(msg("The association needs an administrator: make somebody else one first."))
     identity.disable(session, act, person_id=person_id)
 
 
-def enable_person(session: Session, act: Act, *, person_id: str) -> None:
+def enable_person(session: Session, act: Actor, *, person_id: str) -> None:
     """Open a person's account again; the seats are as they were."""
     _require(act, person_id)
     get_account(session, act, person_id=person_id)
     identity.enable(session, act, person_id=person_id)
 
 
-def forget_factors(session: Session, act: Act, *, person_id: str) -> None:
+def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
     """Take away the second factors of somebody who has lost them all, so that new ones can be set up.
 
     The administrator has made sure who asks, as when the person was invited (OWASP ASVS 5.0, 6.4.4). Not
@@ -75,7 +75,7 @@ def forget_factors(session: Session, act: Act, *, person_id: str) -> None:
     """
     _require(act, person_id)
     if person_id == act.person_id:
-        raise Forbidden(say("Ask another administrator, or change them on your account page."))
+        raise Forbidden(msg("Ask another administrator, or change them on your account page."))
     get_account(session, act, person_id=person_id)
     identity.forget_factors(session, act, person_id=person_id)
 

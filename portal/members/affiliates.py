@@ -7,9 +7,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.members.dto import MemberView, SeatView
@@ -19,7 +19,7 @@ from portal.members.registry import service as registry
 from portal.members.seats import service as seats
 
 
-def sisters(session: Session, act: Act, *, member_id: str) -> tuple[MemberView, ...]:
+def sisters(session: Session, act: Actor, *, member_id: str) -> tuple[MemberView, ...]:
     """The other members of its group, by reading: for staff, and for the people of the member itself.
 
     Raises `NotFound` for somebody else's.
@@ -33,14 +33,14 @@ def sisters(session: Session, act: Act, *, member_id: str) -> tuple[MemberView, 
     return tuple(registry.member_view(row) for row in rows if row.id != member_id)
 
 
-def sister_people(session: Session, act: Act, *, member_id: str) -> tuple[SeatView, ...]:
+def sister_people(session: Session, act: Actor, *, member_id: str) -> tuple[SeatView, ...]:
     """A seat of each person who acts for a sister company and not for this one, for staff to invite.
 
     A member's manager is shown none: they are another company's people.
     """
     if not act.is_staff:
         return ()
-    require(act, Permission.seat_read)
+    require_permission(act, Permission.seat_read)
     here = {one.person_id for one in seats.live_seats(session, member_id)}
     found: dict[str, SeatView] = {}
     for sister in sisters(session, act, member_id=member_id):
@@ -50,19 +50,19 @@ def sister_people(session: Session, act: Act, *, member_id: str) -> tuple[SeatVi
     return tuple(found.values())
 
 
-def add_sister(session: Session, act: Act, *, member_id: str, sister_id: str) -> None:
+def add_sister(session: Session, act: Actor, *, member_id: str, sister_id: str) -> None:
     """Say that two members belong to one group. Two groups that meet become one.
 
     Raises `Conflict` for a member that has left or the member itself, `NotFound` for an unknown one.
     """
-    require(act, Permission.member_edit)
+    require_permission(act, Permission.member_edit)
     if member_id == sister_id:
-        raise Conflict(say("Choose another company: no company is its own sister."))
+        raise Conflict(msg("Choose another company: no company is its own sister."))
     for one in sorted({member_id, sister_id}):
         refuse_left(db.lock(session, Member, one))
     own, other = _group(session, member_id), _group(session, sister_id)
     if own is not None and own == other:
-        raise Conflict(say("These two are sister companies already."))
+        raise Conflict(msg("These two are sister companies already."))
     group = own or other or new_id()
     if own and other:
         session.execute(sa.update(Sister).where(Sister.group_id == other).values(group_id=own))
@@ -73,9 +73,9 @@ def add_sister(session: Session, act: Act, *, member_id: str, sister_id: str) ->
     log.append(session, act, "members:sister:added", member_id, {"sister": sister_id})
 
 
-def remove_sister(session: Session, act: Act, *, member_id: str) -> None:
+def remove_sister(session: Session, act: Actor, *, member_id: str) -> None:
     """Take a member out of its group. Raises `NotFound` where it is in none."""
-    require(act, Permission.member_edit)
+    require_permission(act, Permission.member_edit)
     db.lock(session, Member, member_id)
     group = _group(session, member_id)
     if group is None:

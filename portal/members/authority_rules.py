@@ -9,8 +9,8 @@ from datetime import date, datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from portal.core.errors import Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 
 BINDING: Final = frozenset({Role.signatory, Role.officer})
@@ -37,12 +37,12 @@ class AuthorityKind(StrEnum):
     stated = "stated"
 
 
-KIND_WORDS: Final[Mapping[AuthorityKind, Sentence]] = {
-    AuthorityKind.representative: say("Representative director, by the registry extract"),
-    AuthorityKind.power_of_attorney: say("Power of attorney"),
-    AuthorityKind.internal_rule: say("Delegated by an internal rule"),
-    AuthorityKind.office: say("Office held at the association"),
-    AuthorityKind.stated: say("Stated by whoever invited"),
+KIND_WORDS: Final[Mapping[AuthorityKind, LazyMessage]] = {
+    AuthorityKind.representative: msg("Representative director, by the registry extract"),
+    AuthorityKind.power_of_attorney: msg("Power of attorney"),
+    AuthorityKind.internal_rule: msg("Delegated by an internal rule"),
+    AuthorityKind.office: msg("Office held at the association"),
+    AuthorityKind.stated: msg("Stated by whoever invited"),
 }
 DOCUMENTED: Final = frozenset(
     {AuthorityKind.representative, AuthorityKind.power_of_attorney, AuthorityKind.internal_rule}
@@ -115,23 +115,25 @@ def kinds_for(*, staff: bool) -> tuple[AuthorityKind, ...]:
     return (AuthorityKind.office,) if staff else tuple(one for one in AuthorityKind if one in DOCUMENTED)
 
 
-def basis_problems(basis: Basis, *, staff: bool, files: int, at: datetime) -> list[Problem]:
+def basis_problems(basis: Basis, *, staff: bool, files: int, at: datetime) -> list[FieldError]:
     """What is wrong with a claimed basis; *files* is how many pieces of evidence come with it."""
     problems = []
     if basis.kind not in kinds_for(staff=staff):
-        problems.append(Problem("kind", say("Choose what the authority rests on.")))
+        problems.append(FieldError("kind", msg("Choose what the authority rests on.")))
     if not basis.words.strip():
-        problems.append(Problem("words", say("Give the title held, or who gave the power, in a few words.")))
+        problems.append(
+            FieldError("words", msg("Give the title held, or who gave the power, in a few words."))
+        )
     elif len(basis.words) > MAX_WORDS:
-        problems.append(Problem("words", say("At most %(n)s characters.", n=MAX_WORDS)))
+        problems.append(FieldError("words", msg("At most %(n)s characters.", n=MAX_WORDS)))
     if basis.kind in DOCUMENTED and basis.document_date is None:
-        problems.append(Problem("document_date", say("Give the date of the document.")))
+        problems.append(FieldError("document_date", msg("Give the date of the document.")))
     if basis.document_date is not None and basis.document_date > (at + timedelta(days=1)).date():
-        problems.append(Problem("document_date", say("The document cannot be of a day in the future.")))
+        problems.append(FieldError("document_date", msg("The document cannot be of a day in the future.")))
     if is_past(basis.valid_until, at):
-        problems.append(Problem("valid_until", say("This day has passed: nobody could sign on it.")))
+        problems.append(FieldError("valid_until", msg("This day has passed: nobody could sign on it.")))
     if basis.kind in DOCUMENTED and not files:
-        problems.append(Problem("files", say("Add the document: as PDF, PNG or JPEG.")))
+        problems.append(FieldError("files", msg("Add the document: as PDF, PNG or JPEG.")))
     return problems
 
 
@@ -190,14 +192,14 @@ def _few_pixels(width: int, height: int) -> bool:
     return width > 0 and height > 0 and width * height <= MAX_PIXELS
 
 
-def file_problem(name: str, data: bytes) -> Sentence | None:
+def file_problem(name: str, data: bytes) -> LazyMessage | None:
     """What is wrong with a file of evidence, or None."""
     if not data:
-        return say("%(name)s is empty.", name=name)
+        return msg("%(name)s is empty.", name=name)
     if len(data) > MAX_BYTES:
-        return say("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20)
+        return msg("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20)
     if media_type(data) is None:
-        return say("%(name)s is not a whole PDF, PNG or JPEG file, whatever its name says.", name=name)
+        return msg("%(name)s is not a whole PDF, PNG or JPEG file, whatever its name says.", name=name)
     return None
 
 

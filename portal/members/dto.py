@@ -8,23 +8,23 @@ from datetime import datetime
 from typing import Any, Final
 
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
-from portal.identity.service import Entered
+from portal.identity.service import SessionGrant
 from portal.members.authority_rules import WARN_BEFORE, Basis, Standing, days_left, is_past, same_name
 
-ROLE_WORDS: Final[Mapping[Role, tuple[Sentence, Sentence]]] = {
-    Role.viewer: (say("Reader"), say("reads the draft and the letter")),
-    Role.contributor: (say("Contributor"), say("edits the works list and comments")),
-    Role.signatory: (say("Signatory"), say("commits the company by signing off")),
-    Role.manager: (say("Manager of seats"), say("invites and removes people of the company")),
-    Role.case_manager: (say("Case manager"), say("runs campaigns")),
-    Role.counsel: (say("Counsel"), say("releases wording and watches competition law")),
-    Role.officer: (say("Officer"), say("countersigns letters for the association")),
-    Role.auditor: (say("Auditor"), say("reads everything and changes nothing")),
+ROLE_WORDS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
+    Role.viewer: (msg("Reader"), msg("reads the draft and the letter")),
+    Role.contributor: (msg("Contributor"), msg("edits the works list and comments")),
+    Role.signatory: (msg("Signatory"), msg("commits the company by signing off")),
+    Role.manager: (msg("Manager of seats"), msg("invites and removes people of the company")),
+    Role.case_manager: (msg("Case manager"), msg("runs campaigns")),
+    Role.counsel: (msg("Counsel"), msg("releases wording and watches competition law")),
+    Role.officer: (msg("Officer"), msg("countersigns letters for the association")),
+    Role.auditor: (msg("Auditor"), msg("reads everything and changes nothing")),
     Role.administrator: (
-        say("Administrator"),
-        say("runs this installation and gives the association’s roles"),
+        msg("Administrator"),
+        msg("runs this installation and gives the association’s roles"),
     ),
 }
 """Each role's name, and what it allows in a few words, for people."""
@@ -53,9 +53,19 @@ class MemberView:
     def digest(self) -> str:
         """Over everything that can be edited: a form that shows it notices a change meanwhile."""
         return digest_of(
-            [self.kind, self.slug, dict(self.names), self.reading, self.category, self.country, self.weight,
-             self.corporate_number, self.lei, self.contact_email]
-        )  # fmt: skip
+            [
+                self.kind,
+                self.slug,
+                dict(self.names),
+                self.reading,
+                self.category,
+                self.country,
+                self.weight,
+                self.corporate_number,
+                self.lei,
+                self.contact_email,
+            ]
+        )
 
 
 @dataclass(frozen=True)
@@ -104,9 +114,16 @@ class AssociationView:
         """Over everything; see `MemberView.digest`."""
         address = {key: list(lines) for key, lines in self.address.items()}
         return digest_of(
-            [dict(self.names), self.code, address, self.contact, self.language, self.order_rule,
-             dict(self.settings)]
-        )  # fmt: skip
+            [
+                dict(self.names),
+                self.code,
+                address,
+                self.contact,
+                self.language,
+                self.order_rule,
+                dict(self.settings),
+            ]
+        )
 
 
 @dataclass(frozen=True)
@@ -218,12 +235,20 @@ class ClaimView:
         """Over all that is judged: a form that shows it notices another basis, name, file or answer."""
         basis = self.basis
         return digest_of(
-            [self.id, self.state, self.seat.id, self.seat.person_name, dict(self.seat.member_names or {}),
-             basis.kind.value, basis.words,
-             basis.document_date.isoformat() if basis.document_date else None,
-             basis.valid_until.isoformat() if basis.valid_until else None,
-             [[one.id, one.sha256] for one in self.evidence], self.answer]
-        )  # fmt: skip
+            [
+                self.id,
+                self.state,
+                self.seat.id,
+                self.seat.person_name,
+                dict(self.seat.member_names or {}),
+                basis.kind.value,
+                basis.words,
+                basis.document_date.isoformat() if basis.document_date else None,
+                basis.valid_until.isoformat() if basis.valid_until else None,
+                [[one.id, one.sha256] for one in self.evidence],
+                self.answer,
+            ]
+        )
 
     def expired(self, at: datetime) -> bool:
         """Whether it was verified and has ended by itself."""
@@ -282,7 +307,7 @@ class Accepted:
     person_id: str
     seat_id: str
     member_id: str | None
-    entered: Entered | None
+    entered: SessionGrant | None
 
 
 def original_language(names: Mapping[str, str], country: str) -> str:

@@ -7,14 +7,14 @@ from typing import Any, Final
 
 from portal.core import normalization
 from portal.core.i18n.categories import category_words
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.members.dto import MemberView
 from portal.members.names import OrderRule, ordered
-from portal.web.components.tables import Choice, Column, Spec, Wanted, in_order
+from portal.web.components.tables import Choice, Column, Spec, TableQuery, in_order
 
-SIGNATORY_WORDS: Final[Mapping[str, Sentence]] = {
-    "yes": say("can sign off"),
-    "no": say("nobody can sign off yet"),
+SIGNATORY_WORDS: Final[Mapping[str, LazyMessage]] = {
+    "yes": msg("can sign off"),
+    "no": msg("nobody can sign off yet"),
 }
 
 
@@ -22,26 +22,26 @@ def spec(categories: Collection[str], countries: Collection[str]) -> Spec:
     """What the registry's list can do."""
     return Spec(
         columns=(
-            Column("name", say("Name")),
-            Column("reading", say("Reading")),
-            Column("category", say("Category")),
-            Column("country", say("Country")),
-            Column("weight", say("Weight"), numeric=True, falls=True),
-            Column("signatory", say("Signatory"), sorts=False),
+            Column("name", msg("Name")),
+            Column("reading", msg("Reading")),
+            Column("category", msg("Category")),
+            Column("country", msg("Country")),
+            Column("weight", msg("Weight"), numeric=True, falls=True),
+            Column("signatory", msg("Signatory"), sorts=False),
         ),
         sort="name",
         choices=(
-            Choice("category", say("Category"), tuple((one, category_words(one)) for one in categories)),
-            Choice("country", say("Country"), tuple((one, one) for one in countries)),
-            Choice("signatory", say("Signatory"), tuple(SIGNATORY_WORDS.items())),
+            Choice("category", msg("Category"), tuple((one, category_words(one)) for one in categories)),
+            Choice("country", msg("Country"), tuple((one, one) for one in countries)),
+            Choice("signatory", msg("Signatory"), tuple(SIGNATORY_WORDS.items())),
         ),
-        text=say("Search names, readings, codes"),
+        text=msg("Search names, readings, codes"),
         text_name="search",
     )
 
 
 def arranged(
-    wanted: Wanted, found: Iterable[MemberView], *, can_sign: Collection[str] | None
+    wanted: TableQuery, found: Iterable[MemberView], *, can_sign: Collection[str] | None
 ) -> tuple[MemberView, ...]:
     """*found*, which is in the order of names, in the order asked for.
 

@@ -6,7 +6,7 @@ from datetime import timedelta
 from functools import partial
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
 from portal.members import service as members
 
@@ -28,5 +28,5 @@ def register_jobs(jobs: JobRegistry) -> None:
     )
 
 
-def _warn_of_expiry(act: Act) -> None:
+def _warn_of_expiry(act: Actor) -> None:
     db.run(members.warn, act)

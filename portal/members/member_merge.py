@@ -16,16 +16,16 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import affiliates
 from portal.members.authority_rules import BINDING
 from portal.members.dto import MemberView
 from portal.members.invitations.service import take_back
-from portal.members.merge_plan import Moving
+from portal.members.merge_plan import MergePlan
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat
 from portal.members.registry import service as registry
 from portal.members.seats.service import end_row, make_seat
@@ -46,7 +46,7 @@ class Earlier:
 # --- reading --------------------------------------------------------------------------------------
 
 
-def where_now(session: Session, _act: Act, *, member_id: str) -> str:
+def where_now(session: Session, _act: Actor, *, member_id: str) -> str:
     """The entry under which a member is found now: its own, or the one that it was merged into."""
     seen = {member_id}
     while (row := session.get(Merged, member_id)) is not None and row.into_id not in seen:
@@ -55,9 +55,9 @@ def where_now(session: Session, _act: Act, *, member_id: str) -> str:
     return member_id
 
 
-def earlier_entries(session: Session, act: Act, *, member_id: str) -> tuple[Earlier, ...]:
+def earlier_entries(session: Session, act: Actor, *, member_id: str) -> tuple[Earlier, ...]:
     """The entries that were merged into this one, the oldest first; for staff."""
-    require(act, Permission.member_read)
+    require_permission(act, Permission.member_read)
     rows = session.scalars(sa.select(Merged).where(Merged.into_id == member_id).order_by(Merged.at)).all()
     people = identity.people(session, {row.by for row in rows if row.by})
     return tuple(
@@ -69,77 +69,82 @@ def earlier_entries(session: Session, act: Act, *, member_id: str) -> tuple[Earl
 # --- what would happen ----------------------------------------------------------------------------
 
 
-def moving(session: Session, *, twin_id: str, kept_id: str) -> Moving:
+def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
     """What becomes of the entry *twin_id* and its people. Raises `NotFound`."""
     twin, kept = session.get(Member, twin_id), session.get(Member, kept_id)
     if twin is None or kept is None:
         raise NotFound
-    return Moving(
+    return MergePlan(
         tuple(_refusals(session, twin, kept)),
         (*_entry_moves(twin, kept), *_people_move(session, twin, kept)),
         tuple(_people_stay(session, twin)),
     )
 
 
-def _refusals(session: Session, twin: Member, kept: Member) -> list[Sentence]:
+def _refusals(session: Session, twin: Member, kept: Member) -> list[LazyMessage]:
     found = []
     if twin.id == kept.id:
-        return [say("Choose another entry than this one.")]
+        return [msg("Choose another entry than this one.")]
     if session.get(Merged, twin.id) is not None or session.get(Merged, kept.id) is not None:
-        found.append(say("One of the two entries has been merged with another already."))
+        found.append(msg("One of the two entries has been merged with another already."))
     elif kept.left_at is not None:
-        found.append(say("The entry that stays is of a company that has left the association."))
+        found.append(msg("The entry that stays is of a company that has left the association."))
     if twin.kind is not kept.kind:
-        found.append(say("One of the two is an association and the other a company."))
+        found.append(msg("One of the two is an association and the other a company."))
     for name, one, other in (
-        (say("corporate number (法人番号)"), twin.corporate_number, kept.corporate_number),
-        (say("LEI"), twin.lei, kept.lei),
+        (msg("corporate number (法人番号)"), twin.corporate_number, kept.corporate_number),
+        (msg("LEI"), twin.lei, kept.lei),
     ):
         if one and other:
             found.append(
-                say(
+                msg(
                     "They have different identifiers (%(what)s: %(one)s and %(other)s), so they are two "
                     "companies. Enter them as sister companies, or correct the wrong number first.",
-                    what=name, one=one, other=other,
+                    what=name,
+                    one=one,
+                    other=other,
                 )
-            )  # fmt: skip
+            )
     return found
 
 
-def _entry_moves(twin: Member, kept: Member) -> list[Sentence]:
+def _entry_moves(twin: Member, kept: Member) -> list[LazyMessage]:
     labels = {
-        "slug": say("your own code for it"), "corporate_number": say("corporate number (法人番号)"),
-        "lei": say("LEI"), "contact_email": say("the legal department’s address"), "reading": say("reading"),
-    }  # fmt: skip
+        "slug": msg("your own code for it"),
+        "corporate_number": msg("corporate number (法人番号)"),
+        "lei": msg("LEI"),
+        "contact_email": msg("the legal department’s address"),
+        "reading": msg("reading"),
+    }
     found = [
-        say("%(what)s: %(value)s", what=label, value=getattr(twin, name))
+        msg("%(what)s: %(value)s", what=label, value=getattr(twin, name))
         for name, label in labels.items()
         if getattr(twin, name) and not getattr(kept, name)
     ]
     return found + [
-        say("Name in another language: %(name)s", name=name)
+        msg("Name in another language: %(name)s", name=name)
         for tag, name in sorted(twin.names.items())
         if not kept.names.get(tag)
     ]
 
 
-def _people_move(session: Session, twin: Member, kept: Member) -> list[Sentence]:
+def _people_move(session: Session, twin: Member, kept: Member) -> list[LazyMessage]:
     rows = _live(session, twin.id)
     names = {key: one.name for key, one in identity.people(session, {row.person_id for row in rows}).items()}
     found = [
-        say("%(name)s has a seat, with the same roles; signed in anew", name=names[row.person_id])
+        msg("%(name)s has a seat, with the same roles; signed in anew", name=names[row.person_id])
         for row in rows
     ]
     found += [
-        say("The authority of %(name)s has to be claimed and verified anew.", name=names[row.person_id])
+        msg("The authority of %(name)s has to be claimed and verified anew.", name=names[row.person_id])
         for row in rows
         if {Role(one) for one in row.roles} & BINDING
     ]
     needless = _superfluous(session, twin.id, kept.id)
     return found + [
-        say("The invitation of %(email)s is withdrawn.", email=one.email)
+        msg("The invitation of %(email)s is withdrawn.", email=one.email)
         if one.id in needless
-        else say("The invitation of %(email)s", email=one.email)
+        else msg("The invitation of %(email)s", email=one.email)
         for one in _open(session, twin.id)
     ]
 
@@ -156,13 +161,13 @@ def _superfluous(session: Session, twin_id: str, kept_id: str) -> set[str]:
     return found
 
 
-def _people_stay(session: Session, twin: Member) -> list[Sentence]:
+def _people_stay(session: Session, twin: Member) -> list[LazyMessage]:
     ended = session.scalar(
         sa.select(sa.func.count())
         .select_from(Seat)
         .where(Seat.member_id == twin.id, Seat.ended_at.is_not(None))
     )
-    return [say_n("%(n)s seat that has ended", "%(n)s seats that have ended", ended)] if ended else []
+    return [msg_plural("%(n)s seat that has ended", "%(n)s seats that have ended", ended)] if ended else []
 
 
 def _live(session: Session, member_id: str) -> list[Seat]:
@@ -189,7 +194,7 @@ def hold_both(session: Session, *, twin_id: str, kept_id: str) -> None:
         db.lock(session, Member, member_id)
 
 
-def merge_entry(session: Session, act: Act, *, twin_id: str, kept_id: str) -> None:
+def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Move people, invitations and identifiers, and leave the pointer; for `portal.dashboard.member_merge`.
 
     The caller has asked for the permission, holds both entries and has found nothing against it.
@@ -220,15 +225,23 @@ def _move_identifiers(session: Session, twin: Member, kept: Member) -> None:
         member.search_key = registry.search_key_of(member)
 
 
-def _move_seat(session: Session, act: Act, row: Seat, kept_id: str) -> None:
+def _move_seat(session: Session, act: Actor, row: Seat, kept_id: str) -> None:
     end_row(session, act, row, tell=False)
     make_seat(
-        session, act, person_id=row.person_id, member_id=kept_id, roles={Role(one) for one in row.roles},
-        title=row.title, authority="", verified=False, verified_by=None, claim=False,
-    )  # fmt: skip
+        session,
+        act,
+        person_id=row.person_id,
+        member_id=kept_id,
+        roles={Role(one) for one in row.roles},
+        title=row.title,
+        authority="",
+        verified=False,
+        verified_by=None,
+        claim=False,
+    )
 
 
-def _move_invitations(session: Session, act: Act, twin_id: str, kept_id: str) -> None:
+def _move_invitations(session: Session, act: Actor, twin_id: str, kept_id: str) -> None:
     superfluous = _superfluous(session, twin_id, kept_id)
     for row in _open(session, twin_id):
         if row.id in superfluous:

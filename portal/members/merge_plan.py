@@ -5,22 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 
 
 @dataclass(frozen=True)
-class Moving:
+class MergePlan:
     """*refusals*: why the two cannot be merged now; *moves*: what goes over; *stays*: what does not."""
 
-    refusals: tuple[Sentence, ...] = ()
-    moves: tuple[Sentence, ...] = ()
-    stays: tuple[Sentence, ...] = ()
+    refusals: tuple[LazyMessage, ...] = ()
+    moves: tuple[LazyMessage, ...] = ()
+    stays: tuple[LazyMessage, ...] = ()
 
 
-def together(parts: Iterable[Moving]) -> Moving:
+def together(parts: Iterable[MergePlan]) -> MergePlan:
     """What several rooms say, as one, in their order."""
     every = list(parts)
-    return Moving(
+    return MergePlan(
         tuple(one for part in every for one in part.refusals),
         tuple(one for part in every for one in part.moves),
         tuple(one for part in every for one in part.stays),

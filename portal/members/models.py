@@ -132,16 +132,21 @@ class Seat(Base):
     __table_args__ = (
         # Two indexes, because NULL never equals NULL: one for members' seats, one for the association's.
         sa.Index(
-            "uq_seat_live_member", "person_id", "member_id", unique=True,
+            "uq_seat_live_member",
+            "person_id",
+            "member_id",
+            unique=True,
             sqlite_where=sa.text("ended_at IS NULL AND member_id IS NOT NULL"),
             postgresql_where=sa.text("ended_at IS NULL AND member_id IS NOT NULL"),
         ),
         sa.Index(
-            "uq_seat_live_association", "person_id", unique=True,
+            "uq_seat_live_association",
+            "person_id",
+            unique=True,
             sqlite_where=sa.text("ended_at IS NULL AND member_id IS NULL"),
             postgresql_where=sa.text("ended_at IS NULL AND member_id IS NULL"),
         ),
-    )  # fmt: skip
+    )
 
 
 class Authority(Base):
@@ -197,14 +202,20 @@ class Authority(Base):
             name="verified_whole",
         ),
         sa.Index(
-            "uq_authority_claimed", "seat_id", unique=True, sqlite_where=sa.text("state = 'claimed'"),
+            "uq_authority_claimed",
+            "seat_id",
+            unique=True,
+            sqlite_where=sa.text("state = 'claimed'"),
             postgresql_where=sa.text("state = 'claimed'"),
         ),
         sa.Index(
-            "uq_authority_verified", "seat_id", unique=True, sqlite_where=sa.text("state = 'verified'"),
+            "uq_authority_verified",
+            "seat_id",
+            unique=True,
+            sqlite_where=sa.text("state = 'verified'"),
             postgresql_where=sa.text("state = 'verified'"),
         ),
-    )  # fmt: skip
+    )
 
 
 class AuthorityFile(Base):

@@ -14,7 +14,7 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import Any, Final, Protocol, TypeVar
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import fold_latin, is_kana, katakana, signs
 
 
@@ -64,9 +64,10 @@ def _reading_key(reading: str) -> tuple[str, tuple[int, ...], tuple[int, ...]]:
     compared = list(signs(text))
     # JIS X 4061: readings alike in the base are told apart by voiced marks first, then by small kana.
     return (
-        "".join(s[0] for s in compared).casefold(), tuple(s[2] for s in compared),
+        "".join(s[0] for s in compared).casefold(),
+        tuple(s[2] for s in compared),
         tuple(s[1] for s in compared),
-    )  # fmt: skip
+    )
 
 
 def _script(char: str) -> int:
@@ -149,7 +150,7 @@ def _latin_key(name: str) -> tuple[int, str]:
     return (_script(folded[0]) if folded else 4, folded)
 
 
-def place_sentence(member: Nameable, rule: OrderRule | str) -> Sentence:
+def place_sentence(member: Nameable, rule: OrderRule | str) -> LazyMessage:
     """Where *member* stands in a list in the order of *rule*, told by its own name alone.
 
     A number would tell how many others there are before it.
@@ -158,27 +159,27 @@ def place_sentence(member: Nameable, rule: OrderRule | str) -> Sentence:
     reading = "" if rule is OrderRule.alphabetical else _kana_reading(member)
     if not reading:
         name = printed_name(member.names, "en")
-        return say("Listed alphabetically, by the name “%(name)s”.", name=name)
+        return msg("Listed alphabetically, by the name “%(name)s”.", name=name)
     sign = _reading_key(reading)[0][:1]
     if rule is OrderRule.category:
-        return say(
+        return msg(
             "Listed in its category, under %(sign)s, by the reading %(reading)s.", sign=sign, reading=reading
         )
-    return say("Listed under %(sign)s, by the reading %(reading)s.", sign=sign, reading=reading)
+    return msg("Listed under %(sign)s, by the reading %(reading)s.", sign=sign, reading=reading)
 
 
-def rule_sentence(rule: OrderRule | str) -> Sentence:
+def rule_sentence(rule: OrderRule | str) -> LazyMessage:
     """The rule in words, as it is printed in the letter. Raises `ValueError` for an unknown rule."""
     return {
-        OrderRule.gojuon: say(
+        OrderRule.gojuon: msg(
             "Members are listed in the order of the Japanese syllabary, by the reading of their names; "
             "names without a reading follow alphabetically."
         ),
-        OrderRule.alphabetical: say("Members are listed alphabetically by their names in Latin letters."),
-        OrderRule.category: say(
+        OrderRule.alphabetical: msg("Members are listed alphabetically by their names in Latin letters."),
+        OrderRule.category: msg(
             "Members are listed by category, and within each in the order of the Japanese syllabary."
         ),
-        OrderRule.associations_first: say(
+        OrderRule.associations_first: msg(
             "Associations are listed first, then companies, each in the order of the Japanese syllabary."
         ),
     }[OrderRule(rule)]

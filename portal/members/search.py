@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.normalization import Words
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -17,7 +17,7 @@ from portal.members.models import Authority, AuthorityState, Member, Seat
 from portal.members.seats.service import seat_views
 
 
-def find_members(session: Session, act: Act, *, words: Words) -> dict[str, str]:
+def find_members(session: Session, act: Actor, *, words: Words) -> dict[str, str]:
     """Ids of the members whose names, reading or codes have *words*, with what is kept to find them by.
 
     For staff; who acts for a member finds none, not even its own: there is nothing to look for.
@@ -30,7 +30,7 @@ def find_members(session: Session, act: Act, *, words: Words) -> dict[str, str]:
     return dict(session.execute(query).tuples().all())
 
 
-def find_people(session: Session, act: Act, *, words: Words) -> dict[str, str]:
+def find_people(session: Session, act: Actor, *, words: Words) -> dict[str, str]:
     """The same of people with a live seat: for staff anybody's, for a member's manager its own people's."""
     if not act.may(Permission.seat_read):
         return {}
@@ -42,7 +42,7 @@ def find_people(session: Session, act: Act, *, words: Words) -> dict[str, str]:
 
 
 def seats_of_people(
-    session: Session, act: Act, *, person_ids: Iterable[str]
+    session: Session, act: Actor, *, person_ids: Iterable[str]
 ) -> Mapping[str, tuple[SeatView, ...]]:
     """The live seats of people by person id, as far as the act may see them."""
     query = sa.select(Seat).where(*_visible(act), Seat.person_id.in_(list(person_ids))).order_by(Seat.id)
@@ -52,9 +52,11 @@ def seats_of_people(
     return found
 
 
-def with_signatory(session: Session, act: Act, *, member_ids: Iterable[str] | None = None) -> frozenset[str]:
+def with_signatory(
+    session: Session, act: Actor, *, member_ids: Iterable[str] | None = None
+) -> frozenset[str]:
     """Which members (of *member_ids*, or of all) have somebody who may sign off, verified."""
-    require(act, Permission.member_read)
+    require_permission(act, Permission.member_read)
     rows = _verified(session) if member_ids is None else _verified_at(session, tuple(member_ids))
     views = seat_views(session, [seat for seat in rows if Role.signatory.value in seat.roles])
     return frozenset(view.member_id for view in views if view.member_id and Role.signatory in view.roles)
@@ -75,6 +77,6 @@ def _verified_at(member_ids: tuple[str, ...]) -> sa.Select[Seat]:
     return _with_authority(Seat.member_id.in_(member_ids))
 
 
-def _visible(act: Act) -> list[sa.ColumnElement[bool]]:
+def _visible(act: Actor) -> list[sa.ColumnElement[bool]]:
     mine = [] if act.is_staff else [Seat.member_id == (act.member_id or "")]
     return [Seat.ended_at.is_(None), *mine]

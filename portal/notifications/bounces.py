@@ -11,11 +11,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act
-from portal.core.errors import NotFound, Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import NotFound, PortalError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.notifications import dsn
 from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 
@@ -32,15 +32,13 @@ class Counts:
     unknown: int = 0
 
 
-def take_bounces(act: Act, data: bytes) -> Counts:
+def take_bounces(act: Actor, data: bytes) -> Counts:
     """Read the reports in *data* (a message or an mbox) and mark what came back; may be repeated.
 
-    Each report is a transaction of its own. Raises `Refused` for more than `dsn.MAX_BYTES`.
+    Each report is a transaction of its own. Raises `PortalError` for more than `dsn.MAX_BYTES`.
     """
     if len(data) > dsn.MAX_BYTES:
-        raise Refused(
-            say("The mailbox is larger than %(most)s MB. Divide it.", most=dsn.MAX_BYTES >> 20)
-        )  # fmt: skip
+        raise PortalError(msg("The mailbox is larger than %(most)s MB. Divide it.", most=dsn.MAX_BYTES >> 20))
     counts = Counts()
     for message in dsn.split(data):
         for returned in dsn.read(message):
@@ -50,7 +48,7 @@ def take_bounces(act: Act, data: bytes) -> Counts:
     return counts
 
 
-def mark_returned(session: Session, act: Act, *, returned: dsn.Returned) -> str:
+def mark_returned(session: Session, act: Actor, *, returned: dsn.Returned) -> str:
     """Mark the message as bounced, with the reason: ``marked``, ``known`` (before) or ``unknown``."""
     if Role.system not in act.roles:
         raise NotFound
@@ -61,9 +59,9 @@ def mark_returned(session: Session, act: Act, *, returned: dsn.Returned) -> str:
     if row.state in {MessageState.bounced, MessageState.failed}:
         return "known"
     if row.state is MessageState.queued:  # it went out, and the worker died before it wrote that down
-        row.state = move(MESSAGE_MOVES, row.state, MessageState.sent, say("The message"))
+        row.state = transition(MESSAGE_MOVES, row.state, MessageState.sent, msg("The message"))
         row.sent_at = act.at
-    row.state = move(MESSAGE_MOVES, row.state, MessageState.bounced, say("The message"))
+    row.state = transition(MESSAGE_MOVES, row.state, MessageState.bounced, msg("The message"))
     row.secret, row.last_error = None, returned.reason
     session.flush()
     log.append(session, act, "notifications:message:bounced", row.id, {})

@@ -29,12 +29,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.config import LOOPBACK, Settings
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import say, say_n, text_in
+from portal.core.i18n.messages import msg, msg_plural, text_in
 from portal.core.i18n.salutations import salutation
 from portal.core.paths import TEMPLATES_DIR
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.jobs.queue import delay
 from portal.notifications import headers, mailer
 from portal.notifications.dsn import without_secrets
@@ -42,8 +42,15 @@ from portal.notifications.mailer import Backend, Mailer, NotNow, Reader, Rejecte
 from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 
 __all__ = [
-    "InboxMailer", "Mailer", "SmtpMailer", "configure", "deliver_due", "is_waiting", "mailer_for", "written",
-]  # fmt: skip
+    "InboxMailer",
+    "Mailer",
+    "SmtpMailer",
+    "configure",
+    "deliver_due",
+    "is_waiting",
+    "mailer_for",
+    "written",
+]
 
 log = logging.getLogger(__name__)
 
@@ -79,10 +86,10 @@ def _environment(style: Style) -> jinja2.Environment:
     language = style.language
 
     def translate(msgid: str, /, **params: object) -> str:
-        return say(msgid, **params).render(language)
+        return msg(msgid, **params).render(language)
 
     def translate_n(singular: str, plural: str, n: int, /, **params: object) -> str:
-        return say_n(singular, plural, n, **params).render(language)
+        return msg_plural(singular, plural, n, **params).render(language)
 
     def in_language(texts: Mapping[str, str] | None) -> str:
         return str(text_in(texts, language))
@@ -285,11 +292,11 @@ def _leased(at: datetime, until: datetime) -> sa.Executable:
     return taken.values(attempts=Message.attempts + 1, next_at=until).returning(*Message.__table__.columns)
 
 
-def _lease(session: Session, act: Act) -> Message | None:
+def _lease(session: Session, act: Actor) -> Message | None:
     return db.first(_leased(session, act.at, act.at + LEASE))
 
 
-def is_waiting(session: Session, act: Act) -> bool:
+def is_waiting(session: Session, act: Actor) -> bool:
     """Whether a message is due: a look, so that an idle worker takes no write lock."""
     query = (
         sa.select(Message.id).where(Message.state == MessageState.queued, Message.next_at <= act.at).limit(1)
@@ -306,7 +313,7 @@ def _sent(message_id: str, at: datetime) -> sa.Executable:
 
 
 def _settle(
-    session: Session, act: Act, *, due: Message, trouble: Exception | None, more: bool
+    session: Session, act: Actor, *, due: Message, trouble: Exception | None, more: bool
 ) -> Message | None:
     """Write down what became of a message; with *more*, lease the next in the same wait for the disk."""
     if trouble is None:
@@ -316,14 +323,14 @@ def _settle(
     return _lease(session, act) if more else None
 
 
-def _not_sent(session: Session, act: Act, due: Message, trouble: Exception) -> None:
+def _not_sent(session: Session, act: Actor, due: Message, trouble: Exception) -> None:
     row = db.lock(session, Message, due.id)
     if row.state is not MessageState.queued or row.attempts != due.attempts:
         return  # another worker had it after our lease ended, and knows better
     final = isinstance(trouble, Rejected)
     row.last_error = without_secrets(str(trouble) if final else f"{type(trouble).__name__}: {trouble}")
     if final or row.attempts >= ATTEMPTS:
-        row.state = move(MESSAGE_MOVES, row.state, MessageState.failed, say("The message"))
+        row.state = transition(MESSAGE_MOVES, row.state, MessageState.failed, msg("The message"))
         row.secret = None
     else:
         row.next_at = act.at + delay(row.attempts)
@@ -342,13 +349,13 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
 
     # One at a time: a lease must not run out while its message waits its turn.
     begun, tried, sent = time.monotonic(), 0, 0
-    due = db.run(_lease, system_act(now())) if db.read(is_waiting, system_act(now())) else None
+    due = db.run(_lease, system_actor(now())) if db.read(is_waiting, system_actor(now())) else None
     while due is not None:
         trouble = _send(due, now())
         tried, sent = tried + 1, sent + (trouble is None)
         in_time = time.monotonic() - begun < (SECONDS if tried < BATCH else SLICE)
         more = in_time and not isinstance(trouble, OSError)
-        due = db.run(_settle, system_act(now()), due=due, trouble=trouble, more=more)
+        due = db.run(_settle, system_actor(now()), due=due, trouble=trouble, more=more)
     return sent
 
 
@@ -361,7 +368,13 @@ def _send(due: Message, at: datetime) -> Exception | None:
     except Exception as found:  # noqa: BLE001 - one message that cannot be sent does not hold up the others
         trouble = found
     outcome = "sent" if trouble is None else "refused" if isinstance(trouble, Rejected) else "not yet"
-    facts = {"event": "mail", "message": due.id, "template": due.template, "attempt": due.attempts,
-             "outcome": outcome, "request": due.request_id}  # fmt: skip
+    facts = {
+        "event": "mail",
+        "message": due.id,
+        "template": due.template,
+        "attempt": due.attempts,
+        "outcome": outcome,
+        "request": due.request_id,
+    }
     log.info("mail", extra={"facts": facts})
     return trouble

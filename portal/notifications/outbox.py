@@ -14,12 +14,12 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.jobs.queue import Backlog
 from portal.notifications import mailer
 from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
@@ -35,7 +35,7 @@ PERSONAL: Final = frozenset({"invitation", "invitation_reminder", "identity/rese
 
 def add(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     key: str,
     to: str,
@@ -73,7 +73,7 @@ def add(
     return message_id if is_new else session.scalars(sa.select(Message.id).where(Message.key == key)).one()
 
 
-def withdraw(session: Session, _act: Act, *, key: str) -> bool:
+def withdraw(session: Session, _act: Actor, *, key: str) -> bool:
     """Do not send a message whose link is worth nothing any more; False if it is out already.
 
     The worker may be handing it over at this very moment; then it goes out and its link leads nowhere.
@@ -82,7 +82,7 @@ def withdraw(session: Session, _act: Act, *, key: str) -> bool:
     message = session.scalars(query.execution_options(populate_existing=True)).first()
     if message is None or message.state is not MessageState.queued:
         return False
-    message.state = move(MESSAGE_MOVES, message.state, MessageState.failed, say("The message"))
+    message.state = transition(MESSAGE_MOVES, message.state, MessageState.failed, msg("The message"))
     message.secret, message.last_error = None, "withdrawn before it was sent"
     session.flush()
     return True
@@ -91,30 +91,35 @@ def withdraw(session: Session, _act: Act, *, key: str) -> bool:
 _LOST: Final = (MessageState.bounced, MessageState.failed)
 
 
-def repeat(session: Session, act: Act, *, message_id: str) -> str:
+def repeat(session: Session, act: Actor, *, message_id: str) -> str:
     """Send once more what bounced or was given up, as a message of its own; that one's id.
 
     What became of the first stays on record, and a late report about it is not taken for one about this.
     Pressed twice it goes out once. Raises `Conflict` for one that arrived as far as is known, that had a
     personal link, or whose address the person has given up.
     """
-    require(act, Permission.messages_repeat)
+    require_permission(act, Permission.messages_repeat)
     row = db.lock(session, Message, message_id)
     if row.state not in _LOST:
-        raise Conflict(say("This message is out, and nobody has said that it did not arrive."))
+        raise Conflict(msg("This message is out, and nobody has said that it did not arrive."))
     if row.template in PERSONAL:
         raise Conflict(
-            say("This message had a personal link, which is spent. Send a new one from where it came from.")
+            msg("This message had a personal link, which is spent. Send a new one from where it came from.")
         )
     moved = sa.select(Message.id).where(
         Message.template == ADDRESS_CHANGED, Message.recipient == row.recipient, Message.id > row.id
     )
     if session.scalar(moved.limit(1)) is not None:
-        raise Conflict(say("The person has another address by now. Nothing is sent to the old one."))
+        raise Conflict(msg("The person has another address by now. Nothing is sent to the old one."))
     return add(
-        session, act, key=_again(row), to=row.recipient, language=row.language, template=row.template,
+        session,
+        act,
+        key=_again(row),
+        to=row.recipient,
+        language=row.language,
+        template=row.template,
         context=row.context,
-    )  # fmt: skip
+    )
 
 
 def _again(row: Message) -> str:
@@ -202,7 +207,7 @@ ORDERS: Final[Mapping[str, Any]] = {
 
 def messages(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     state: str | None = None,
     template: str = "",
@@ -215,7 +220,7 @@ def messages(
 
     *sort* is a key of `ORDERS`; messages alike are newest first.
     """
-    require(act, Permission.messages_read)
+    require_permission(act, Permission.messages_read)
     where: list[Any] = [Message.state == MessageState(state)] if state in set(MessageState) else []
     if template:
         where.append(Message.template == template)
@@ -233,9 +238,9 @@ def messages(
     return _views(session, rows.all()), count
 
 
-def messages_after(session: Session, act: Act, *, after: str, limit: int) -> tuple[MessageView, ...]:
+def messages_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[MessageView, ...]:
     """At most *limit* messages whose ids follow *after*, the oldest first."""
-    require(act, Permission.messages_read)
+    require_permission(act, Permission.messages_read)
     query = sa.select(Message).where(Message.id > after).order_by(Message.id).limit(limit)
     return _views(session, session.scalars(query).all())
 
@@ -245,15 +250,22 @@ def _views(session: Session, found: Sequence[Message]) -> tuple[MessageView, ...
     repeated = set(session.scalars(sa.select(Message.key).where(Message.key.in_(lost)))) if lost else set()
     return tuple(
         MessageView(
-            row.id, row.recipient, row.language, row.template, row.state.value, row.created_at, row.sent_at,
-            row.attempts, row.last_error,
+            row.id,
+            row.recipient,
+            row.language,
+            row.template,
+            row.state.value,
+            row.created_at,
+            row.sent_at,
+            row.attempts,
+            row.last_error,
             row.state in _LOST and row.template not in PERSONAL and _again(row) not in repeated,
         )
         for row in found
-    )  # fmt: skip
+    )
 
 
-def backlog(session: Session, act: Act) -> Backlog:
+def backlog(session: Session, act: Actor) -> Backlog:
     """How the outbox stands at the time of *act*; a message waits from its beginning, however often tried."""
     queued, failed = (Message.state == state for state in (MessageState.queued, MessageState.failed))
     query = sa.select(sa.func.count(), sa.func.min(Message.created_at)).where(queued)
@@ -290,7 +302,7 @@ class Latest:
     state: str
 
 
-@db.once
+@db.cached_query
 def latest_of_campaign(session: Session, campaign_id: str, *, since: datetime) -> Mapping[str, Latest]:
     """The newest message to each seat, by its id, of those that tell of the campaign.
 

@@ -18,7 +18,7 @@ from markupsafe import Markup, escape
 from portal import db
 from portal.config import Settings
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.notifications import failed_jobs, outbox
@@ -27,87 +27,87 @@ from portal.web.access import public, route
 from portal.web.components import tables
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Choice, Column, Spec
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.local_access import is_inbox_available
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("notifications", __name__)
 
-STATE_WORDS: dict[str, tuple[Sentence, str]] = {
-    MessageState.queued: (say("queued"), "wait"),
-    MessageState.sent: (say("sent"), "good"),
-    MessageState.bounced: (say("bounced"), "bad"),
-    MessageState.failed: (say("failed"), "bad"),
+STATE_WORDS: dict[str, tuple[LazyMessage, str]] = {
+    MessageState.queued: (msg("queued"), "wait"),
+    MessageState.sent: (msg("sent"), "good"),
+    MessageState.bounced: (msg("bounced"), "bad"),
+    MessageState.failed: (msg("failed"), "bad"),
 }
-KIND_WORDS: dict[str, Sentence] = {
-    "invitation": say("Invitation"),
-    "members/authority": say("Authority to sign"),
-    "invitation_reminder": say("Reminder of an invitation"),
-    "campaigns/invited": say("Asked to take part"),
-    "works/returned": say("Works list returned"),
-    "works/claimed": say("Titles in two lists"),
-    "drafting/answered": say("Comment answered"),
-    "drafting/decided": say("Proposed words accepted or declined"),
-    "drafting/kept": say("Comment kept to the secretariat"),
-    "signoffs/opened": say("Decision asked"),
-    "signoffs/extended": say("Deadline extended"),
-    "signoffs/reminder": say("Reminder of a vote"),
-    "signoffs/prepared": say("Answer prepared"),
-    "signoffs/receipt": say("Receipt"),
-    "signoffs/reserved": say("Approval with a reservation"),
-    "signoffs/heard": say("Recorded answer to be confirmed"),
-    "signoffs/heard_returned": say("Recorded answer not confirmed"),
-    "signoffs/recorded": say("Answer recorded for the company"),
-    "signoffs/withdrawn": say("Withdrawn after the letter has its number"),
-    "signoffs/answered": say("Reservation answered"),
-    "signoffs/correction": say("Correction proposed"),
-    "signoffs/corrected": say("Text corrected"),
-    "signoffs/objected": say("Objection to a correction"),
-    "signoffs/carried": say("Letter carried"),
-    "signoffs/lapsed": say("Vote ended without a quorum"),
-    "signoffs/lapsed_staff": say("Vote ended without a quorum (secretariat)"),
-    "signoffs/cancelled": say("Vote cancelled"),
-    "signoffs/countersign": say("Countersignature asked"),
-    "signoffs/complete": say("Countersigned"),
-    "signoffs/refused": say("Sent back to drafting"),
-    "signoffs/sent_back": say("Letter back in drafting (members)"),
-    "signoffs/quorum_lost": say("Quorum lost"),
-    "letters/issued": say("Letter issued"),
-    "identity/reset": say("Set another password"),
-    "identity/no_password": say("Your account has no password"),
-    "identity/password_changed": say("Your password was changed"),
-    "identity/signed_in": say("A sign-in from a new place"),
-    "identity/email_confirm": say("Confirm your new e-mail address"),
-    "identity/email_taken": say("This address has an account already"),
-    "identity/email_asked": say("Another e-mail address was asked for"),
-    "identity/email_changed": say("Your e-mail address was changed"),
-    "identity/seat": say("Seat given, changed or ended"),
-    "identity/factor": say("Change of how somebody signs in"),
+KIND_WORDS: dict[str, LazyMessage] = {
+    "invitation": msg("Invitation"),
+    "members/authority": msg("Authority to sign"),
+    "invitation_reminder": msg("Reminder of an invitation"),
+    "campaigns/invited": msg("Asked to take part"),
+    "works/returned": msg("Works list returned"),
+    "works/claimed": msg("Titles in two lists"),
+    "drafting/answered": msg("Comment answered"),
+    "drafting/decided": msg("Proposed words accepted or declined"),
+    "drafting/kept": msg("Comment kept to the secretariat"),
+    "signoffs/opened": msg("Decision asked"),
+    "signoffs/extended": msg("Deadline extended"),
+    "signoffs/reminder": msg("Reminder of a vote"),
+    "signoffs/prepared": msg("Answer prepared"),
+    "signoffs/receipt": msg("Receipt"),
+    "signoffs/reserved": msg("Approval with a reservation"),
+    "signoffs/heard": msg("Recorded answer to be confirmed"),
+    "signoffs/heard_returned": msg("Recorded answer not confirmed"),
+    "signoffs/recorded": msg("Answer recorded for the company"),
+    "signoffs/withdrawn": msg("Withdrawn after the letter has its number"),
+    "signoffs/answered": msg("Reservation answered"),
+    "signoffs/correction": msg("Correction proposed"),
+    "signoffs/corrected": msg("Text corrected"),
+    "signoffs/objected": msg("Objection to a correction"),
+    "signoffs/carried": msg("Letter carried"),
+    "signoffs/lapsed": msg("Vote ended without a quorum"),
+    "signoffs/lapsed_staff": msg("Vote ended without a quorum (secretariat)"),
+    "signoffs/cancelled": msg("Vote cancelled"),
+    "signoffs/countersign": msg("Countersignature asked"),
+    "signoffs/complete": msg("Countersigned"),
+    "signoffs/refused": msg("Sent back to drafting"),
+    "signoffs/sent_back": msg("Letter back in drafting (members)"),
+    "signoffs/quorum_lost": msg("Quorum lost"),
+    "letters/issued": msg("Letter issued"),
+    "identity/reset": msg("Set another password"),
+    "identity/no_password": msg("Your account has no password"),
+    "identity/password_changed": msg("Your password was changed"),
+    "identity/signed_in": msg("A sign-in from a new place"),
+    "identity/email_confirm": msg("Confirm your new e-mail address"),
+    "identity/email_taken": msg("This address has an account already"),
+    "identity/email_asked": msg("Another e-mail address was asked for"),
+    "identity/email_changed": msg("Your e-mail address was changed"),
+    "identity/seat": msg("Seat given, changed or ended"),
+    "identity/factor": msg("Change of how somebody signs in"),
 }
-JOB_WORDS: dict[str, Sentence] = {
-    "api.webhook": say("Calling a webhook"),
-    "errands.do": say("Reading or making a large file"),
-    "errands.tell": say("Telling somebody that their file is ready"),
-    "identity.reset": say("Sending a link for another password"),
-    "letters.publish": say("Publishing a letter at the end of its embargo"),
-    "works.index": say("Making works searchable"),
-    "works.tell_of_claims": say("Telling companies of titles in two lists"),
+JOB_WORDS: dict[str, LazyMessage] = {
+    "api.webhook": msg("Calling a webhook"),
+    "errands.do": msg("Reading or making a large file"),
+    "errands.tell": msg("Telling somebody that their file is ready"),
+    "identity.reset": msg("Sending a link for another password"),
+    "letters.publish": msg("Publishing a letter at the end of its embargo"),
+    "works.index": msg("Making works searchable"),
+    "works.tell_of_claims": msg("Telling companies of titles in two lists"),
 }
 SPEC = Spec(
     columns=(
-        Column("to", say("To")),
-        Column("message", say("Message")),
-        Column("queued", say("Queued"), falls=True),
-        Column("state", say("State")),
-        Column("sent", say("Sent"), falls=True),
-        Column("attempts", say("Attempts"), numeric=True, falls=True),
+        Column("to", msg("To")),
+        Column("message", msg("Message")),
+        Column("queued", msg("Queued"), falls=True),
+        Column("state", msg("State")),
+        Column("sent", msg("Sent"), falls=True),
+        Column("attempts", msg("Attempts"), numeric=True, falls=True),
     ),
     sort="queued",
     choices=(
-        Choice("state", say("State"), tuple((key, words) for key, (words, _tone) in STATE_WORDS.items())),
-        Choice("kind", say("Message"), tuple(KIND_WORDS.items())),
+        Choice("state", msg("State"), tuple((key, words) for key, (words, _tone) in STATE_WORDS.items())),
+        Choice("kind", msg("Message"), tuple(KIND_WORDS.items())),
     ),
-    text=say("Search addresses"),
+    text=msg("Search addresses"),
     size=outbox.PAGE,
 )
 
@@ -122,39 +122,46 @@ def index() -> ResponseReturnValue:
     table = listing(SPEC)
     wanted = table.wanted
     asked: dict[str, Any] = {
-        "state": wanted.of("state"), "template": wanted.of("kind"), "text": wanted.text,
-        "sort": wanted.sort, "descending": wanted.descending,
-    }  # fmt: skip
-    found, count = db.read(outbox.messages, current_act(), **asked, page=wanted.page)
+        "state": wanted.of("state"),
+        "template": wanted.of("kind"),
+        "text": wanted.text,
+        "sort": wanted.sort,
+        "descending": wanted.descending,
+    }
+    found, count = db.read(outbox.messages, current_actor(), **asked, page=wanted.page)
     page, pages, _first = tables.cut(count, wanted.page, SPEC.size)
     if page != wanted.page:  # an old link, or a filter that leaves fewer
-        found, count = db.read(outbox.messages, current_act(), **asked, page=page)
+        found, count = db.read(outbox.messages, current_actor(), **asked, page=page)
     return render_template(
-        "notifications/index.html", messages=found, kinds=KIND_WORDS, states=STATE_WORDS,
+        "notifications/index.html",
+        messages=found,
+        kinds=KIND_WORDS,
+        states=STATE_WORDS,
         table=table.of(tables.Slice(found, page, pages, count)),
-        given_up=db.read(queue.given_up, current_act()), jobs=JOB_WORDS,
-    )  # fmt: skip
+        given_up=db.read(queue.given_up, current_actor()),
+        jobs=JOB_WORDS,
+    )
 
 
 @route(bp, "/messages/<outgoing_id>/repeat", Permission.messages_repeat, methods=("POST",))
 def repeat(outgoing_id: str) -> ResponseReturnValue:
     """Send a message again that did not arrive."""
-    db.run(outbox.repeat, current_act(), message_id=outgoing_id)
-    return done(say("The message is sent again."), "notifications.index")
+    db.run(outbox.repeat, current_actor(), message_id=outgoing_id)
+    return flash_and_redirect(msg("The message is sent again."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/repeat", Permission.messages_repeat, methods=("POST",))
 def repeat_jobs() -> ResponseReturnValue:
     """Have the worker begin anew what it has given up."""
-    db.run(queue.try_again, current_act())
-    return done(say("What was given up is tried again."), "notifications.index")
+    db.run(queue.try_again, current_actor())
+    return flash_and_redirect(msg("What was given up is tried again."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/dismiss", Permission.messages_repeat, methods=("POST",))
 def dismiss_jobs() -> ResponseReturnValue:
     """Forget what the worker has given up."""
-    db.run(failed_jobs.drop, current_act(), shown=request.form.get("shown", 0, type=int))
-    return done(say("What was given up is dropped."), "notifications.index")
+    db.run(failed_jobs.drop, current_actor(), shown=request.form.get("shown", 0, type=int))
+    return flash_and_redirect(msg("What was given up is dropped."), "notifications.index")
 
 
 # --- the inbox of a laptop ------------------------------------------------------------------------

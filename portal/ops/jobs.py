@@ -6,14 +6,14 @@ from datetime import timedelta
 from functools import partial
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.ops.backup.file_refs import named
 from portal.ops.backup.ownership import may_sweep
 
 
-def register_jobs(jobs: JobRegistry, installation: House) -> None:
+def register_jobs(jobs: JobRegistry, installation: Installation) -> None:
     jobs.add_periodic(
         Lane.slow,
         "files.sweep",
@@ -23,7 +23,7 @@ def register_jobs(jobs: JobRegistry, installation: House) -> None:
     )
 
 
-def _delete_orphans(installation: House, act: Act) -> None:
+def _delete_orphans(installation: Installation, act: Actor) -> None:
     if may_sweep(act, house=installation):
         installation.files.sweep(partial(db.read, named, act, where=db.KEPT), act.at)
         installation.passing.sweep(partial(db.read, named, act, where=db.PASSING), act.at)

@@ -13,7 +13,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.db import Base, Instant
@@ -22,13 +22,13 @@ from portal.members import service as members
 from portal.privacy.inventory import OWN
 
 
-def gather(session: Session, act: Act) -> Mapping[str, Any]:
+def gather(session: Session, act: Actor) -> Mapping[str, Any]:
     """The acting person's own data as JSON: account, seats, sign-ins, mail, and what they did when.
 
     Texts that a company wrote belong to the company and stay on its pages. Of a sign-off the person is given
     who, when, from where and how proven, as the evidence has it; not how the company voted.
     """
-    require(act, Permission.own_account_use)
+    require_permission(act, Permission.own_account_use)
     person = identity.people(session, [act.person_id or ""]).get(act.person_id or "")
     if person is None:
         raise NotFound
@@ -37,12 +37,19 @@ def gather(session: Session, act: Act) -> Mapping[str, Any]:
         "format": "rensho/person/1",
         "made_at": act.at.isoformat(),
         "account": {
-            "id": person.id, "name": person.name, "email": person.email, "language": person.language,
-            "calendar": person.calendar, "timezone": person.timezone,
+            "id": person.id,
+            "name": person.name,
+            "email": person.email,
+            "language": person.language,
+            "calendar": person.calendar,
+            "timezone": person.timezone,
         },
         "seats": [
-            {"for": dict(one.member_names) if one.member_names else "association", "title": dict(one.title),
-             "roles": sorted(role.value for role in one.granted)}
+            {
+                "for": dict(one.member_names) if one.member_names else "association",
+                "title": dict(one.title),
+                "roles": sorted(role.value for role in one.granted),
+            }
             for one in members.seats_of(session, person.id)
         ],
         **{table: list(_own(session, table, person.id)) for table, columns in OWN.items() if columns},
@@ -50,7 +57,7 @@ def gather(session: Session, act: Act) -> Mapping[str, Any]:
         "invitations": list(_invitations(session, addresses)),
         "signed": list(_signed(session, person.id)),
         "done": list(_done(session, person.id)),
-    }  # fmt: skip
+    }
 
 
 def _plain(row: sa.RowMapping) -> dict[str, Any]:

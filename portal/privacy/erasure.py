@@ -14,10 +14,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, NotFound, Stale
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.errors import Conflict, NotFound, StaleDataError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.db import Base
@@ -33,9 +33,9 @@ class Plan:
     """What erasing the account of *person* would do; *refusals* stand against it."""
 
     person: identity.PersonView
-    refusals: tuple[Sentence, ...]
-    goes: tuple[Sentence, ...]
-    stays: tuple[Sentence, ...]
+    refusals: tuple[LazyMessage, ...]
+    goes: tuple[LazyMessage, ...]
+    stays: tuple[LazyMessage, ...]
 
     @cached_property
     def digest(self) -> str:
@@ -44,9 +44,9 @@ class Plan:
         return digest_of([self.person.id, *([one.as_json() for one in part] for part in parts)])
 
 
-def plan(session: Session, act: Act, *, person_id: str) -> Plan:
+def plan(session: Session, act: Actor, *, person_id: str) -> Plan:
     """What would happen, for an administrator. Raises `NotFound`, also for an account that is erased."""
-    require(act, Permission.person_manage, to_look=True)
+    require_permission(act, Permission.person_manage, to_look=True)
     person = identity.people(session, [person_id]).get(person_id)
     if person is None or person.email == _instead(person_id):
         raise NotFound
@@ -78,62 +78,70 @@ def _has_signed(session: Session, person_id: str) -> bool:
     return any(_count(session, one, "person_id", person_id) for one in ("signoff", "countersignature"))
 
 
-def _refusals(session: Session, act: Act, person: identity.PersonView) -> Iterator[Sentence]:
+def _refusals(session: Session, act: Actor, person: identity.PersonView) -> Iterator[LazyMessage]:
     if person.id == act.person_id:
-        yield say("Nobody erases their own account. Ask another administrator.")
+        yield msg("Nobody erases their own account. Ask another administrator.")
     elif members.seats_of(session, person.id):
-        yield say("The person still has a seat. End it first, so that somebody else can take it over.")
+        yield msg("The person still has a seat. End it first, so that somebody else can take it over.")
 
 
-def _goes(session: Session, person: identity.PersonView) -> Iterator[Sentence]:
-    yield say("The account: name, e-mail address, password, second factors and preferences")
+def _goes(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
+    yield msg("The account: name, e-mail address, password, second factors and preferences")
     if count := sum(_count(session, one, "person_id", person.id) for one in ("session", "account_event")):
-        yield say_n(
+        yield msg_plural(
             "%(n)s sign-in or change of the account", "%(n)s sign-ins and changes of the account", count
         )
     addresses = _addresses(session, person)
     if count := outbox.count_to(session, addresses):
-        yield say_n("%(n)s mail to the person", "%(n)s mails to the person", count)
+        yield msg_plural("%(n)s mail to the person", "%(n)s mails to the person", count)
     if count := registry.count_invitations(session, addresses):
-        yield say_n("Name and address in %(n)s invitation", "Name and address in %(n)s invitations", count)
+        yield msg_plural(
+            "Name and address in %(n)s invitation", "Name and address in %(n)s invitations", count
+        )
     if count := sum(_count(session, table, who, person.id) for table, who, _name in NAMES):
-        yield say_n(
+        yield msg_plural(
             "The name beside %(n)s comment, proposal or draft; its text stays",
             "The name beside %(n)s comments, proposals and drafts; their texts stay",
             count,
         )
 
 
-def _stays(session: Session, person: identity.PersonView) -> Iterator[Sentence]:
+def _stays(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
     if count := sum(_count(session, table, who, person.id) for table, who in SIGNED):
-        yield say_n(
+        yield msg_plural(
             "%(n)s act with the name as it was signed: evidence of a letter or its clauses",
             "%(n)s acts with the name as it was signed: evidence of letters and their clauses",
             count,
         )
     if _has_signed(session, person.id):
-        yield say("Title and authority, on which these acts rest")
-    yield say("Mail to others that mentions the name, until its time is over")
-    yield say("The log, which names nobody")
+        yield msg("Title and authority, on which these acts rest")
+    yield msg("Mail to others that mentions the name, until its time is over")
+    yield msg("The log, which names nobody")
 
 
-def erase(session: Session, act: Act, *, person_id: str, shown: str) -> None:
+def erase(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
     """Erase the account. It is not undone. *shown*: the digest of the plan that was read.
 
-    Raises `Stale` where it is another now, `Conflict` where something stands against it, `NotFound`.
+    Raises `StaleDataError` where it is another now, `Conflict` where something stands against it, `NotFound`.
     """
-    require(act, Permission.person_manage, about=about_of(person_id, shown))
+    require_permission(act, Permission.person_manage, about=step_up_binding(person_id, shown))
     found = plan(session, act, person_id=person_id)
     if found.digest != shown:
-        raise Stale(say("Something about this account changed meanwhile. Read again what will happen."))
+        raise StaleDataError(
+            msg("Something about this account changed meanwhile. Read again what will happen.")
+        )
     if found.refusals:
         raise Conflict(found.refusals[0])
     identity.disable(session, act, person_id=person_id)
     addresses = _addresses(session, found.person)
     registry.erase_person(
-        session, person_id=person_id, emails=addresses, name=NOBODY, instead=_instead(person_id),
+        session,
+        person_id=person_id,
+        emails=addresses,
+        name=NOBODY,
+        instead=_instead(person_id),
         signed=_has_signed(session, person_id),
-    )  # fmt: skip
+    )
     outbox.forget_to(session, addresses)
     _forget_answers(session, addresses)
     for table, who, name in NAMES:
@@ -156,19 +164,23 @@ def _forget_answers(session: Session, addresses: frozenset[str]) -> None:
         session.execute(sa.delete(rows).where(rows.c.answer.icontains(f'"{address}"', autoescape=True)))
 
 
-def ask(session: Session, act: Act) -> None:
+def ask(session: Session, act: Actor) -> None:
     """Ask the association to erase one's own account: its administrators are written to.
 
     At most one message a day to each. They decide, because a seat may have to be handed over first.
     """
-    require(act, Permission.own_account_use)
+    require_permission(act, Permission.own_account_use)
     person = identity.people(session, [act.person_id or ""]).get(act.person_id or "")
     if person is None:
         raise NotFound
     for seat in members.live_seats(session, None, Role.administrator):
         outbox.add(
-            session, act, key=f"desk:erasure:{person.id}:{act.at.date()}:{seat.id}", to=seat.email,
-            language=seat.language, template="desk/erasure_asked",
+            session,
+            act,
+            key=f"desk:erasure:{person.id}:{act.at.date()}:{seat.id}",
+            to=seat.email,
+            language=seat.language,
+            template="desk/erasure_asked",
             context={"name": seat.person_name, "who": person.name, "person_id": person.id},
-        )  # fmt: skip
+        )
     log.append(session, act, "desk:erasure:asked", new_id(), {})

@@ -6,7 +6,7 @@ from datetime import timedelta
 from functools import partial
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
 from portal.lib.storage.store import FileStore
 from portal.privacy import purge
@@ -31,10 +31,10 @@ def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
     )
 
 
-def _delete_temporary_data(temp_files: FileStore, act: Act) -> None:
+def _delete_temporary_data(temp_files: FileStore, act: Actor) -> None:
     tasks.sweep(act, temp_files, kept=purge.read_retention_period("files"))
     db.run(works.sweep, act)
 
 
-def _purge_personal_data(act: Act) -> None:
+def _purge_personal_data(act: Actor) -> None:
     db.run(purge.forget, act)

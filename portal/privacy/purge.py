@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.identity import service as identity
 from portal.members import privacy as registry
 from portal.members import service as members
@@ -17,13 +17,13 @@ from portal.notifications import outbox
 from portal.privacy.retention import CHOSEN, kept_for
 
 
-def periods(session: Session, act: Act) -> Mapping[str, timedelta]:
+def periods(session: Session, act: Actor) -> Mapping[str, timedelta]:
     """For how long the association keeps things, by the keys of `portal.privacy.retention`."""
     association = members.find_association(session, act)
     return {one.key: kept_for(one.key, association.settings if association else {}) for one in CHOSEN}
 
 
-def is_due(session: Session, act: Act) -> bool:
+def is_due(session: Session, act: Actor) -> bool:
     """Whether there may be something to delete: a look that an idle worker can afford."""
     kept = periods(session, act)
     return (
@@ -33,7 +33,7 @@ def is_due(session: Session, act: Act) -> bool:
     )
 
 
-def forget(session: Session, act: Act) -> Mapping[str, int]:
+def forget(session: Session, act: Actor) -> Mapping[str, int]:
     """Delete what is due; how many of what, by `portal.privacy.retention`. The log says so too."""
     kept = periods(session, act)
     counts = {
@@ -49,4 +49,4 @@ def forget(session: Session, act: Act) -> Mapping[str, int]:
 
 def read_retention_period(key: str) -> timedelta:
     """Return how long the association retains one kind of data (see `portal.privacy.retention`)."""
-    return db.read(periods, system_act(datetime.now(UTC)))[key]
+    return db.read(periods, system_actor(datetime.now(UTC)))[key]

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
 
 @dataclass(frozen=True)
@@ -24,10 +24,10 @@ class Kind:
     """
 
     key: str
-    what: Sentence
-    why: Sentence
+    what: LazyMessage
+    why: LazyMessage
     days: int | None = None
-    until: Sentence | None = None
+    until: LazyMessage | None = None
     choice: tuple[int, int] | None = None
 
     @property
@@ -39,63 +39,63 @@ class Kind:
 KINDS: Final = (
     Kind(
         "evidence",
-        say(
+        msg(
             "Who answered for a company or countersigned: name, title, authority and its documents, time, "
             "network address and browser"
         ),
-        say("Proof that a letter rests on real approvals, for legal claims about it"),
-        until=say("As long as the letter can be relied on; erasing an account does not reach it"),
+        msg("Proof that a letter rests on real approvals, for legal claims about it"),
+        until=msg("As long as the letter can be relied on; erasing an account does not reach it"),
     ),
     Kind(
         "log",
-        say("The log of what was done"),
-        say("Proof that nothing was changed afterwards. It names nobody: people are in it as salted hashes"),
-        until=say("For good"),
+        msg("The log of what was done"),
+        msg("Proof that nothing was changed afterwards. It names nobody: people are in it as salted hashes"),
+        until=msg("For good"),
     ),
     Kind(
         "accounts",
-        say("Accounts: name, e-mail address, language, seats, a hash of the password, second factors"),
-        say("So that only the right people act for a company"),
-        until=say("Until the account is erased"),
+        msg("Accounts: name, e-mail address, language, seats, a hash of the password, second factors"),
+        msg("So that only the right people act for a company"),
+        until=msg("Until the account is erased"),
     ),
     Kind(
         "contributions",
-        say("The name beside comments, proposals and drafts"),
-        say("So that all who work on a text know who asked for what"),
-        until=say("Until the account is erased; the text itself stays with the campaign"),
+        msg("The name beside comments, proposals and drafts"),
+        msg("So that all who work on a text know who asked for what"),
+        until=msg("Until the account is erased; the text itself stays with the campaign"),
     ),
     Kind(
         "sessions",
-        say("Browsers that were signed in, with their network address"),
-        say("So that you can see and end them"),
+        msg("Browsers that were signed in, with their network address"),
+        msg("So that you can see and end them"),
         days=30,
         choice=(1, 365),
     ),
     Kind(
         "account_events",
-        say("Sign-ins, failed ones too, and changes of an account, with the network address"),
-        say("So that you notice when somebody else uses your account"),
+        msg("Sign-ins, failed ones too, and changes of an account, with the network address"),
+        msg("So that you notice when somebody else uses your account"),
         days=90,
         choice=(30, 730),
     ),
     Kind(
         "files",
-        say("Files that were made for you to download"),
-        say("So that you can fetch them again"),
+        msg("Files that were made for you to download"),
+        msg("So that you can fetch them again"),
         days=7,
         choice=(1, 30),
     ),
     Kind(
         "mails",
-        say("Mail that the portal sent: address and text; of a campaign, counted from its last mail"),
-        say("So that staff can see whether a company was told in time"),
+        msg("Mail that the portal sent: address and text; of a campaign, counted from its last mail"),
+        msg("So that staff can see whether a company was told in time"),
         days=365,
         choice=(90, 3650),
     ),
     Kind(
         "invitations",
-        say("Invitations that were answered or expired: name and address"),
-        say("So that staff can see who was asked, and do not ask twice"),
+        msg("Invitations that were answered or expired: name and address"),
+        msg("So that staff can see who was asked, and do not ask twice"),
         days=180,
         choice=(30, 1095),
     ),
@@ -128,8 +128,8 @@ def kept_for(key: str, settings: Mapping[str, Any]) -> timedelta:
     return timedelta(days=kept_days(key, settings))
 
 
-def period(kind: Kind, settings: Mapping[str, Any]) -> Sentence:
+def period(kind: Kind, settings: Mapping[str, Any]) -> LazyMessage:
     """How long, in words."""
     if kind.until is not None:
         return kind.until
-    return say_n("%(n)s day", "%(n)s days", kept_days(kind.key, settings))
+    return msg_plural("%(n)s day", "%(n)s days", kept_days(kind.key, settings))

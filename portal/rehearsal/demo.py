@@ -13,9 +13,9 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.config import Settings
-from portal.core.actor import Act, system_act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import SOURCE, Sentence, say
+from portal.core.actor import Actor, system_actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import SOURCE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -25,7 +25,7 @@ from portal.drafting.text import edits
 from portal.drafting.visibility import Audience
 from portal.drafting.wizard import examples
 from portal.identity import service as identity
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.rehearsal import scenario
 from portal.rehearsal.inputs import example_association, example_stills
@@ -38,12 +38,12 @@ SHOWN: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example")
 """A member user who has signed, and one who has not."""
 
 _SIGN_IN_USERS: Final = {
-    STAFF_EMAIL: say("Association staff: runs the campaign and issues the letter"),
-    OFFICER_EMAIL: say("Association officer: countersigns the letter"),
-    SHOWN[0]: say("Member company: has already approved the letter"),
+    STAFF_EMAIL: msg("Association staff: runs the campaign and issues the letter"),
+    OFFICER_EMAIL: msg("Association officer: countersigns the letter"),
+    SHOWN[0]: msg("Member company: has already approved the letter"),
     **dict.fromkeys(
         (SHOWN[1], "aoi@midorinomori.example", "seun@northlight.example"),
-        say("Member company: has not answered yet"),
+        msg("Member company: has not answered yet"),
     ),
 }
 """Everyone a visitor needs to take the letter from the open vote to issue."""
@@ -61,20 +61,20 @@ class DemoUser:
     id: str
     email: str
     name: str
-    description: Sentence
+    description: LazyMessage
 
 
-def ensure(at: datetime, house: House, *, language: str = SOURCE) -> list[str]:
+def ensure(at: datetime, house: Installation, *, language: str = SOURCE) -> list[str]:
     """Add the demo data unless it is there already, and return sign-in instructions in *language*.
 
-    Raises `Refused`, without changing anything, if the installation is neither empty nor a demo.
+    Raises `PortalError`, without changing anything, if the installation is neither empty nor a demo.
     """
-    if not db.read(_is_demo_installation, system_act(at)):
+    if not db.read(_is_demo_installation, system_actor(at)):
         fill(at, house)
     return [line.render(language) for line in _describe_sign_in(house.settings)]
 
 
-def list_sign_in_users(session: Session, act: Act) -> tuple[DemoUser, ...]:
+def list_sign_in_users(session: Session, act: Actor) -> tuple[DemoUser, ...]:
     """Return the enabled demo users who still have the demo authenticator and the published password.
 
     The address alone proves nothing: a real user may have been invited under the same one.
@@ -88,12 +88,12 @@ def list_sign_in_users(session: Session, act: Act) -> tuple[DemoUser, ...]:
     return tuple(users)
 
 
-def check_demo_accounts(act: Act) -> Sentence | None:
+def check_demo_accounts(act: Actor) -> LazyMessage | None:
     """Return a warning that names the enabled demo accounts with the published password, or None."""
     emails = db.read(_find_exposed_emails, act)
     if not emails:
         return None
-    return say(
+    return msg(
         "These demo accounts are enabled, and their password is published: %(emails)s. "
         "Unless this installation is only a demo, disable each with “rensho person disable EMAIL”. "
         "If one of them is the only administrator, add another administrator first.",
@@ -101,7 +101,7 @@ def check_demo_accounts(act: Act) -> Sentence | None:
     )
 
 
-def _find_exposed_emails(session: Session, act: Act) -> list[str]:
+def _find_exposed_emails(session: Session, act: Actor) -> list[str]:
     candidates = _list_example_emails() | _find_authenticator_emails(session, act)
     return [
         email
@@ -110,7 +110,7 @@ def _find_exposed_emails(session: Session, act: Act) -> list[str]:
     ]
 
 
-def _is_demo_installation(session: Session, act: Act) -> bool:
+def _is_demo_installation(session: Session, act: Actor) -> bool:
     """Return True if there is an enabled demo account and no real account is older.
 
     Users whom a visitor invited to the demo are newer, so they do not make it a real installation.
@@ -127,7 +127,7 @@ def _is_demo_installation(session: Session, act: Act) -> bool:
     return False
 
 
-def _is_empty_installation(session: Session, act: Act) -> bool:
+def _is_empty_installation(session: Session, act: Actor) -> bool:
     return (
         members.find_association(session, act) is None
         and session.scalar(sa.select(identity.directory("people").c.id).limit(1)) is None
@@ -147,7 +147,7 @@ def _list_example_emails() -> set[str]:
     return {row["email"] for row in (*example["people"], *(member["person"] for member in example["member"]))}
 
 
-def _find_authenticator_emails(session: Session, act: Act) -> set[str]:
+def _find_authenticator_emails(session: Session, act: Actor) -> set[str]:
     return {entry.email for entry in identity.codes_of_now(session, act)}
 
 
@@ -155,14 +155,14 @@ def _has_demo_password(session: Session, person_id: str) -> bool:
     return identity.has_published_password(session, person_id, scenario.PASSWORD)
 
 
-def fill(at: datetime, house: House) -> str:
+def fill(at: datetime, house: Installation) -> str:
     """Play the fictional campaign up to the middle of its vote, at times before *at*, and return its ID.
 
-    Raises `Refused` if the installation has an association, a user or a pending invitation.
+    Raises `PortalError` if the installation has an association, a user or a pending invitation.
     """
-    if not db.read(_is_empty_installation, system_act(at)):
-        raise Refused(
-            say(
+    if not db.read(_is_empty_installation, system_actor(at)):
+        raise PortalError(
+            msg(
                 "The demo cannot run in %(folder)s: this installation already has its own association, "
                 "users or invitations. No demo data was added. Set RENSHO_DATA to another folder, "
                 "and unset DATABASE_URL if it is set.",
@@ -171,7 +171,7 @@ def fill(at: datetime, house: House) -> str:
         )
     example = example_association()
     facts = briefs.read_toml(examples.example("brief.toml", at.date()).encode(), "brief.toml")
-    system = system_act(at - timedelta(days=20), "ja")
+    system = system_actor(at - timedelta(days=20), "ja")
     seats = _association(system, house, example)
     staff = scenario.acting(seats["staff"], at - timedelta(days=19))
     rows, people = _members(staff, example)
@@ -204,7 +204,9 @@ def fill(at: datetime, house: House) -> str:
     return campaign.id
 
 
-def _association(system: Act, house: House, example: Mapping[str, Any]) -> dict[str, members.SeatView]:
+def _association(
+    system: Actor, house: Installation, example: Mapping[str, Any]
+) -> dict[str, members.SeatView]:
     scenario.set_up_association(system, house, example["association"])
     return {
         row["key"]: _seat(system, None, row, [Role(role) for role in row["roles"]])
@@ -212,7 +214,7 @@ def _association(system: Act, house: House, example: Mapping[str, Any]) -> dict[
     }
 
 
-def _seat(act: Act, member_id: str | None, row: Mapping[str, Any], roles: list[Role]) -> members.SeatView:
+def _seat(act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list[Role]) -> members.SeatView:
     """A person with the demonstration's password, and the seat."""
     language = "ja" if any(ord(char) > 0x2FFF for char in row["name"]) else "en"
     person = db.run(
@@ -236,7 +238,7 @@ def _seat(act: Act, member_id: str | None, row: Mapping[str, Any], roles: list[R
 
 
 def _members(
-    staff: Act, example: Mapping[str, Any]
+    staff: Actor, example: Mapping[str, Any]
 ) -> tuple[list[dict[str, Any]], dict[str, members.SeatView]]:
     rows, people = [], {}
     for given in example["member"]:
@@ -256,7 +258,7 @@ def _members(
     return rows, people
 
 
-def _invite_the_rest(staff: Act, rows: list[dict[str, Any]]) -> None:
+def _invite_the_rest(staff: Actor, rows: list[dict[str, Any]]) -> None:
     """Who has nobody on the portal yet is invited; late enough that no reminder is due when it starts."""
     for row in rows:
         if not row["person"]["name"]:
@@ -331,7 +333,7 @@ def _discuss(
     )
 
 
-def _open(staff: Act, revision: drafting.RevisionView, at: datetime) -> signoffs.RoundView:
+def _open(staff: Actor, revision: drafting.RevisionView, at: datetime) -> signoffs.RoundView:
     """Two thirds of the roll, among them at least one publisher; eight days from now."""
     rule = evaluation.parse_rule(
         {
@@ -351,7 +353,7 @@ def _open(staff: Act, revision: drafting.RevisionView, at: datetime) -> signoffs
     )
 
 
-def _answer(act: Act, row: Mapping[str, Any], round_id: str) -> None:
+def _answer(act: Actor, row: Mapping[str, Any], round_id: str) -> None:
     if row["state"] == "signed":
         naming, listing = _CONSENTS.get(row["slug"], ("public", "public"))
         scenario.approve(act, round_id, naming=naming, listing=listing)
@@ -368,17 +370,17 @@ def _answer(act: Act, row: Mapping[str, Any], round_id: str) -> None:
     )
 
 
-def _describe_sign_in(settings: Settings) -> list[Sentence]:
+def _describe_sign_in(settings: Settings) -> list[LazyMessage]:
     if not settings.is_local_without_proxy:
         return [
-            say(
+            msg(
                 "The demo sign-in works only on this computer. "
                 "Unset RENSHO_BASE_URL and RENSHO_TRUSTED_PROXIES to use it."
             )
         ]
     return [
-        say("Choose a demo user at %(url)s (no password needed).", url=f"{settings.base_url}/sign-in"),
-        say(
+        msg("Choose a demo user at %(url)s (no password needed).", url=f"{settings.base_url}/sign-in"),
+        msg(
             "To try the ordinary sign-in: %(email)s, password “%(password)s”, codes at %(url)s",
             email=STAFF_EMAIL,
             password=scenario.PASSWORD,

@@ -17,8 +17,8 @@ from typing import Any, Final
 
 from portal.config import ROOT
 from portal.core.digest import digest_bytes, digest_of
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Brief, Coalition, Flagship, read_toml
 from portal.drafting.composition.composer import addressed, compose
 from portal.drafting.text.document import Document
@@ -58,7 +58,7 @@ def brief_of(jurisdiction: str) -> Brief:
 
 
 def make(jurisdiction: str) -> bytes:
-    """The PDF of one example: the addressee edition. Raises `Invalid` where no letter can be composed."""
+    """The PDF of one example: the addressee edition. Raises `ValidationError` where no letter can be composed."""
     brief, home = brief_of(jurisdiction), example_association()
     document = compose(brief, home["association"]["names"], on=DAY).document
     signing = [one for one in home["member"] if one["works"]]
@@ -86,7 +86,7 @@ def _picture(name: str) -> dict[str, Any]:
 def _coalition(
     brief: Brief, members: Sequence[RollMember], works: Sequence[records.ScheduledWork]
 ) -> Mapping[str, Any]:
-    """Who stands out among the members, as a round freezes it. Raises `Invalid` for an unknown name."""
+    """Who stands out among the members, as a round freezes it. Raises `ValidationError` for an unknown name."""
     bound = coalition.bind(
         brief.as_json()["coalition"],
         {one.member_id: one.names for one in members},
@@ -95,8 +95,8 @@ def _coalition(
         ],
     )
     if bound.unknown:
-        wrong = say("%(names)s: there is no such member or work.", names=", ".join(bound.unknown))
-        raise Invalid([Problem("coalition", wrong)])
+        wrong = msg("%(names)s: there is no such member or work.", names=", ".join(bound.unknown))
+        raise ValidationError([FieldError("coalition", wrong)])
     return bound.wanted
 
 
@@ -163,7 +163,7 @@ def _quorum(approved: int, languages: Sequence[str]) -> Mapping[str, Any]:
     }
 
 
-def _texts(sentence: Sentence, languages: Sequence[str]) -> dict[str, str]:
+def _texts(sentence: LazyMessage, languages: Sequence[str]) -> dict[str, str]:
     return {language: sentence.render(language) for language in languages}
 
 
@@ -206,11 +206,15 @@ def _exhibits(brief: Brief) -> tuple[records.Exhibit, ...]:
     stills = example_stills() if brief.jurisdiction == "jp" else ()
     return tuple(
         records.Exhibit(
-            one["title"], one["captured_at"], one.get("sha256") or digest_of(one), one.get("url"),
-            one.get("note"), picture=described(still) if still else None,
+            one["title"],
+            one["captured_at"],
+            one.get("sha256") or digest_of(one),
+            one.get("url"),
+            one.get("note"),
+            picture=described(still) if still else None,
         )
         for one, still in zip_longest(brief.as_json()["exhibits"], stills)
-    )  # fmt: skip
+    )
 
 
 def main() -> int:
@@ -219,7 +223,7 @@ def main() -> int:
     for jurisdiction in EXAMPLES:
         try:
             data = make(jurisdiction)
-        except Invalid as error:
+        except ValidationError as error:
             for problem in error.problems:
                 sys.stderr.write(f"{EXAMPLES[jurisdiction]}, {problem.place}: {problem.sentence}\n")
             return 1

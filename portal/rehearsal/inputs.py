@@ -11,8 +11,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.composer import compose
 from portal.drafting.wizard import examples
@@ -47,7 +47,7 @@ def read_all(
     approve: int | None,
     order: str,
 ) -> Input:
-    """Read and check everything. Raises `Invalid`; each problem names file, line and column where it can."""
+    """Read and check everything. Raises `ValidationError`; each problem names file, line and column where it can."""
     facts = _brief(brief)
     registry = _members(members_file)
     codes = [row.slug or "" for row in registry.rows]
@@ -67,18 +67,20 @@ def example_stills() -> tuple[bytes, ...]:
 
 
 def check_folder(out: Path) -> None:
-    """Raise `Invalid` unless files can be written to *out*; makes nothing."""
+    """Raise `ValidationError` unless files can be written to *out*; makes nothing."""
     place = out
     while not place.exists() and place != place.parent:
         place = place.parent
     if not place.is_dir():
-        raise _unusable(place, say("This is not a folder, so nothing can be written into it."))
+        raise _unusable(place, msg("This is not a folder, so nothing can be written into it."))
     if not os.access(place, os.W_OK | os.X_OK):
-        raise _unusable(place, say("Nothing may be written into this folder."))
+        raise _unusable(place, msg("Nothing may be written into this folder."))
 
 
-def _unusable(path: Path, sentence: Sentence) -> Invalid:
-    return Invalid([Problem(str(path), sentence)], say("The input cannot be used; nothing was done."))
+def _unusable(path: Path, sentence: LazyMessage) -> ValidationError:
+    return ValidationError(
+        [FieldError(str(path), sentence)], msg("The input cannot be used; nothing was done.")
+    )
 
 
 def _bytes(path: Path) -> bytes:
@@ -86,7 +88,7 @@ def _bytes(path: Path) -> bytes:
         return path.read_bytes()
     except OSError as error:
         reason = error.strerror or type(error).__name__
-        raise _unusable(path, say("The file cannot be read: %(reason)s.", reason=reason)) from error
+        raise _unusable(path, msg("The file cannot be read: %(reason)s.", reason=reason)) from error
 
 
 # --- brief and rule -------------------------------------------------------------------------------
@@ -94,17 +96,19 @@ def _bytes(path: Path) -> bytes:
 
 def _brief(path: Path | None) -> briefs.Brief:
     """The brief, one from which a letter can be composed; None: the one that ships with the portal."""
-    unusable, today = say("The brief cannot be used; nothing was done."), datetime.now(UTC).date()
+    unusable, today = msg("The brief cannot be used; nothing was done."), datetime.now(UTC).date()
     try:
         data = examples.example("brief.toml", today).encode() if path is None else _bytes(path)
         facts = briefs.read_toml(data, str(path or "brief.toml"))
-    except Invalid as error:
-        raise Invalid(error.problems, unusable) from error
+    except ValidationError as error:
+        raise ValidationError(error.problems, unusable) from error
     try:
         compose(facts, example_association()["association"]["names"], on=today)
-    except Invalid as error:
-        problems = [Problem(f"{path or 'brief.toml'}, {one.where}", one.sentence) for one in error.problems]
-        raise Invalid(problems, unusable) from error
+    except ValidationError as error:
+        problems = [
+            FieldError(f"{path or 'brief.toml'}, {one.where}", one.sentence) for one in error.problems
+        ]
+        raise ValidationError(problems, unusable) from error
     return facts
 
 
@@ -112,19 +116,20 @@ def _rule(text: str, codes: list[str]) -> dict[str, Any]:
     """A rule in the text itself or in a file; the members it names are among *codes*."""
     path = Path(text)
     is_file = path.suffix in {".toml", ".json"}
-    unusable = say("The quorum rule cannot be used; nothing was done.")
+    unusable = msg("The quorum rule cannot be used; nothing was done.")
     data = _bytes(path) if is_file else b""
     try:
         rule = evaluation.parse_rule_file(data, str(path)) if is_file else evaluation.parse_rule(text)
-    except Invalid as error:
-        raise Invalid(error.problems, unusable) from error
+    except ValidationError as error:
+        raise ValidationError(error.problems, unusable) from error
     try:
         evaluation.bind_members(rule, {code: code for code in codes})
-    except Invalid as error:
+    except ValidationError as error:
         problems = [
-            Problem(f"{path}, {one.where}" if is_file else one.where, one.sentence) for one in error.problems
+            FieldError(f"{path}, {one.where}" if is_file else one.where, one.sentence)
+            for one in error.problems
         ]
-        raise Invalid(problems, unusable) from error
+        raise ValidationError(problems, unusable) from error
     return rule
 
 
@@ -133,47 +138,47 @@ def _rule(text: str, codes: list[str]) -> dict[str, Any]:
 
 def _members(path: Path) -> members.MembersRead:
     read = members.read_members_csv(_bytes(path))
-    problems = [Problem(f"{path or 'brief.toml'}, {one.where}", one.sentence) for one in read.problems]
+    problems = [FieldError(f"{path or 'brief.toml'}, {one.where}", one.sentence) for one in read.problems]
     for row, line in zip(read.rows, read.lines, strict=True):
         if not row.slug:
-            sentence = say("Give the member a code (slug): its works list is found by it.")
-            problems.append(Problem(f"{path}, line {line}", sentence))
+            sentence = msg("Give the member a code (slug): its works list is found by it.")
+            problems.append(FieldError(f"{path}, line {line}", sentence))
         problems += _not_on_paper(f"{path}, line {line}", *row.names.values())
     if not read.rows and not problems:
-        problems = [Problem(str(path), say("There is no member in this file."))]
+        problems = [FieldError(str(path), msg("There is no member in this file."))]
     if problems:
-        raise Invalid(problems, say("The members table cannot be used; nothing was done."))
+        raise ValidationError(problems, msg("The members table cannot be used; nothing was done."))
     return read
 
 
 def _lists(folder: Path, codes: list[str]) -> dict[str, Path]:
     """Each member's list, by its code: ``<code>.csv``, ``<code>.xlsx``, ``.ods`` or ``.tsv``."""
     if not folder.is_dir():
-        raise _unusable(folder, say("There is no such folder."))
+        raise _unusable(folder, msg("There is no such folder."))
     found, problems = {}, []
     for code in codes:
         paths = [folder / f"{code}{suffix}" for suffix in SUFFIXES]
         path = next((one for one in paths if one.is_file()), None)
         if path is None:
-            problems.append(Problem(str(paths[0]), say("There is no works list of this member.")))
+            problems.append(FieldError(str(paths[0]), msg("There is no works list of this member.")))
         else:
             found[code] = path
     problems += [problem for path in found.values() for problem in _list_problems(path)]
     if problems:
-        raise Invalid(problems, say("The works lists cannot be used; nothing was done."))
+        raise ValidationError(problems, msg("The works lists cannot be used; nothing was done."))
     return found
 
 
-def _list_problems(path: Path) -> list[Problem]:
+def _list_problems(path: Path) -> list[FieldError]:
     try:
         read = spreadsheet.read(_bytes(path))
     except spreadsheet.ReadError as error:
         where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
-        return [Problem(where, error.sentence)]
+        return [FieldError(where, error.sentence)]
     if not read.mapping.names_title:  # a guess would be for somebody to look at
-        return [Problem(str(path), spreadsheet.NO_TITLES)]
+        return [FieldError(str(path), spreadsheet.NO_TITLES)]
     problems = [
-        Problem(f"{path}, line {one.line}, column {one.column}", one.sentence) for one in read.problems
+        FieldError(f"{path}, line {one.line}, column {one.column}", one.sentence) for one in read.problems
     ]
     name_of = {column: name for name, column in read.mapping.taken}
     for row in read.rows:
@@ -189,12 +194,12 @@ def _list_problems(path: Path) -> list[Problem]:
     return problems
 
 
-def _not_on_paper(where: str, *texts: str) -> list[Problem]:
+def _not_on_paper(where: str, *texts: str) -> list[FieldError]:
     """Why these texts cannot be printed in the letter: a character that no typeface here has."""
     problems = []
     for text in texts:
         try:
             check_text(text)
         except ValueError as error:
-            problems.append(Problem(where, say("This cannot be printed: %(reason)s", reason=str(error))))
+            problems.append(FieldError(where, msg("This cannot be printed: %(reason)s", reason=str(error))))
     return problems

@@ -12,7 +12,7 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.table import Table
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 Step = Callable[..., None]
 """Called for each thing done, or with how many were done."""
@@ -39,7 +39,7 @@ class Report:
     phases: list[tuple[str, int, float]] = field(default_factory=list)
 
     @contextmanager
-    def phase(self, title: Sentence, total: int) -> Iterator[Step]:
+    def phase(self, title: LazyMessage, total: int) -> Iterator[Step]:
         """A phase of about *total* steps; gives the function to call for each.
 
         On a terminal a bar moves; elsewhere one line is written when the phase is over.
@@ -78,13 +78,13 @@ class Report:
             task = bar.add_task(name, total=total)
             yield lambda now: bar.update(task, completed=now, total=max(now, total))
 
-    def say(self, text: Sentence | str) -> None:
+    def say(self, text: LazyMessage | str) -> None:
         """One line."""
-        self.console.print(text.render(self.language) if isinstance(text, Sentence) else text)
+        self.console.print(text.render(self.language) if isinstance(text, LazyMessage) else text)
 
     def table(self) -> None:
         """Print phase, count, seconds."""
-        words = (say("phase"), say("count"), say("seconds"))
+        words = (msg("phase"), msg("count"), msg("seconds"))
         table = Table(*(word.render(self.language) for word in words))
         for name, count, seconds in self.phases:
             table.add_row(name, str(count), f"{seconds:.2f}")

@@ -20,14 +20,14 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.config import Settings
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.digest import canonical
-from portal.core.errors import Conflict, Refused
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import Conflict, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
 from portal.jobs.worker import Worker
 from portal.letters import service as letters
-from portal.letters.installation import House, open_house
+from portal.letters.installation import Installation, open_house
 from portal.letters.service import IssueView
 from portal.letters.verification import service as verification
 from portal.members import service as members
@@ -38,7 +38,7 @@ from portal.rehearsal.progress import Report
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
 
-MakeWorker = Callable[[House], Worker]
+MakeWorker = Callable[[Installation], Worker]
 T = TypeVar("T")
 
 
@@ -47,20 +47,20 @@ class _Stage:
     """What a rehearsal has at hand."""
 
     settings: Settings
-    house: House
+    house: Installation
     worker: Worker
     report: Report
     staff_seat: members.SeatView
     officer_seat: members.SeatView
     seats: dict[str, members.SeatView] = field(default_factory=dict)
 
-    def staff(self) -> Act:
+    def staff(self) -> Actor:
         return scenario.acting(self.staff_seat, datetime.now(UTC))
 
-    def officer(self) -> Act:
+    def officer(self) -> Actor:
         return scenario.acting(self.officer_seat, datetime.now(UTC))
 
-    def member(self, member_id: str) -> Act:
+    def member(self, member_id: str) -> Actor:
         return scenario.acting(self.seats[member_id], datetime.now(UTC))
 
 
@@ -91,7 +91,7 @@ def rehearse(
         try:
             stage = _open(settings, make_worker, report)
             issue = _campaign(stage, given, _enter_members(stage, given.registry))
-        except Refused:
+        except PortalError:
             output.clear(out)
             raise
         _write(stage, out, issue)
@@ -153,7 +153,7 @@ def _open(settings: Settings, make_worker: MakeWorker, report: Report) -> _Stage
     house = open_house(settings)
     worker = make_worker(house)
     example = inputs.example_association()
-    system = system_act(datetime.now(UTC))
+    system = system_actor(datetime.now(UTC))
     scenario.set_up_association(system, house, example["association"])
     people = [
         (None, scenario.Person(row["name"], row["email"], frozenset(map(Role, row["roles"])), row["title"]))
@@ -167,7 +167,7 @@ def _open(settings: Settings, make_worker: MakeWorker, report: Report) -> _Stage
 def _enter_members(stage: _Stage, registry: members.MembersRead) -> dict[str, str]:
     """The registry, and a signatory at each member: invited by mail, accepted; ids by code."""
     ids, people = {}, []
-    with stage.report.phase(say("Members and invitations"), len(registry.rows)) as step:
+    with stage.report.phase(msg("Members and invitations"), len(registry.rows)) as step:
         for number, row in enumerate(registry.rows, 1):
             code = row.slug or ""
             ids[code] = db.run(members.create_member, stage.staff(), row=row).id
@@ -188,19 +188,19 @@ def _enter_members(stage: _Stage, registry: members.MembersRead) -> dict[str, st
 
 def _campaign(stage: _Stage, given: Input, member_ids: dict[str, str]) -> IssueView:
     report, facts, staff = stage.report, given.facts, stage.staff()
-    with report.phase(say("Campaign and draft"), 2) as step:
+    with report.phase(msg("Campaign and draft"), 2) as step:
         campaign = scenario.set_up_campaign(staff, facts, member_ids.values(), given.order)
         scenario.add_exhibits(staff, stage.house, campaign.id, facts)
         step()
         revision = scenario.publish_draft(staff, campaign.id, facts, "予行 / rehearsal")
         step()
-    with report.phase(say("Works lists"), len(given.lists)) as step:
+    with report.phase(msg("Works lists"), len(given.lists)) as step:
         for code, path in given.lists.items():
             act = stage.member(member_ids[code])
             db.run(campaigns.answer, act, campaign_id=campaign.id, member_id=member_ids[code], join=True)
             scenario.give_works(act, campaign.id, path.read_bytes(), path.name)
             step()
-    with report.phase(say("Jointly owned works"), 0) as step:
+    with report.phase(msg("Jointly owned works"), 0) as step:
         step(scenario.settle_claims((stage.member(one) for one in member_ids.values()), campaign.id))
     staff = stage.staff()
     round_ = db.run(
@@ -211,7 +211,7 @@ def _campaign(stage: _Stage, given: Input, member_ids: dict[str, str]) -> IssueV
         deadline=staff.at + timedelta(days=14),
     )
     willing = list(member_ids.values())[: given.approve]
-    with report.phase(say("Sign-offs"), len(willing)) as step:
+    with report.phase(msg("Sign-offs"), len(willing)) as step:
         for member_id in willing:
             scenario.approve(stage.member(member_id), round_.id)
             step()
@@ -224,8 +224,8 @@ def _carry_and_issue(stage: _Stage, round_id: str, letter_id: str) -> IssueView:
     if not verdict.reached:
         stage.report.table()
         what = _joined(verdict.missing)
-        raise Conflict(say("The quorum is not reached, so there is no letter. Missing: %(what)s", what=what))
-    with stage.report.phase(say("Countersign, issue, seal"), 3) as step:
+        raise Conflict(msg("The quorum is not reached, so there is no letter. Missing: %(what)s", what=what))
+    with stage.report.phase(msg("Countersign, issue, seal"), 3) as step:
         round_ = db.run(signoffs.close_round, stage.staff(), round_id=round_id)
         step()
         db.run(
@@ -239,15 +239,15 @@ def _carry_and_issue(stage: _Stage, round_id: str, letter_id: str) -> IssueView:
         try:
             issue = scenario.issue(stage.staff(), letter_id, stage.house, stage.worker)
         except ValueError as error:
-            raise Conflict(say("The letter cannot be made: %(reason)s", reason=str(error))) from error
+            raise Conflict(msg("The letter cannot be made: %(reason)s", reason=str(error))) from error
         step()
     return issue
 
 
-def _joined(sentences: tuple[Sentence, ...]) -> Sentence:
+def _joined(sentences: tuple[LazyMessage, ...]) -> LazyMessage:
     result = sentences[0]
     for one in sentences[1:]:
-        result = say("%(first)s; %(second)s", first=result, second=one)
+        result = msg("%(first)s; %(second)s", first=result, second=one)
     return result
 
 
@@ -277,10 +277,10 @@ def _write(stage: _Stage, out: Path, issue: IssueView) -> None:
         output.write(out, written, stage.settings.outbox_dir)
     except OSError as error:
         reason = error.strerror or type(error).__name__
-        raise Conflict(say("The files cannot be written: %(reason)s.", reason=reason)) from error
+        raise Conflict(msg("The files cannot be written: %(reason)s.", reason=reason)) from error
 
 
-def _verify(report: Report, house: House, out: Path) -> bool:
+def _verify(report: Report, house: Installation, out: Path) -> bool:
     """Check every letter as a stranger would: offline, from the files alone."""
 
     def checked(edition: str) -> verification.Checked:
@@ -296,7 +296,7 @@ def _verify(report: Report, house: House, out: Path) -> bool:
     verdicts = {}
     # Each check is a process of its own, so they can run side by side.
     with (
-        report.phase(say("Check as a stranger would"), len(output.EDITIONS)) as step,
+        report.phase(msg("Check as a stranger would"), len(output.EDITIONS)) as step,
         ThreadPoolExecutor() as pool,
     ):
         for edition, found in zip(output.EDITIONS, pool.map(checked, output.EDITIONS), strict=True):
@@ -312,8 +312,8 @@ def _verify(report: Report, house: House, out: Path) -> bool:
     return all(found.genuine for found in verdicts.values())
 
 
-def _figures(edition: str, record: Mapping[str, Any], found: verification.Checked) -> Sentence:
-    return say(
+def _figures(edition: str, record: Mapping[str, Any], found: verification.Checked) -> LazyMessage:
+    return msg(
         "%(edition)s edition: %(reference)s, %(named)s of %(total)s members named, "
         "%(works)s works: %(verdict)s",
         edition=edition,

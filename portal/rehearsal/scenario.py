@@ -19,7 +19,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Proof, system_act
+from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import canonical
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -29,7 +29,7 @@ from portal.evidence import service as evidence
 from portal.jobs.worker import Worker
 from portal.letters import letterhead
 from portal.letters import service as letters
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
 from portal.letters.service import IssueView
 from portal.members import service as members
@@ -52,9 +52,9 @@ class Person:
     language: str = "ja"
 
 
-def acting(seat: members.SeatView, at: datetime) -> Act:
+def acting(seat: members.SeatView, at: datetime) -> Actor:
     """An act of the person in this seat, proven for whatever it is."""
-    return Act(
+    return Actor(
         at=at,
         person_id=seat.person_id,
         person_name=seat.person_name,
@@ -65,7 +65,7 @@ def acting(seat: members.SeatView, at: datetime) -> Act:
         user_agent=AGENT,
         request_id=new_id(),
         authority=seat.authority,
-        proof=Proof(None, "", at),
+        proof=StepUpProof(None, "", at),
     )
 
 
@@ -75,7 +75,7 @@ def acting(seat: members.SeatView, at: datetime) -> Act:
 def seats_for(
     outbox: Path,
     worker: Worker,
-    inviter: Act,
+    inviter: Actor,
     people: Sequence[tuple[str | None, Person]],
     step: Callable[[], None] = lambda: None,
 ) -> list[members.SeatView]:
@@ -103,7 +103,7 @@ def seats_for(
     for _, person in people:
         address = person.email.casefold()
         act = replace(
-            system_act(inviter.at, person.language),
+            system_actor(inviter.at, person.language),
             roles=frozenset(),
             person_id=known.get(address),
             person_name=person.name,
@@ -122,7 +122,7 @@ def seats_for(
     return seats
 
 
-def _seat(session: Session, _act: Act, seat_id: str) -> members.SeatView:
+def _seat(session: Session, _act: Actor, seat_id: str) -> members.SeatView:
     return members.seat(session, seat_id)
 
 
@@ -147,7 +147,7 @@ def mailed_invitation(path: Path) -> tuple[str, str] | None:
 
 
 def set_up_campaign(
-    staff: Act, brief: briefs.Brief, member_ids: Iterable[str], order: str
+    staff: Actor, brief: briefs.Brief, member_ids: Iterable[str], order: str
 ) -> campaigns.CampaignView:
     """A campaign with the brief's title and addressee, its members asked."""
     addressee = brief.as_json()["addressee"]
@@ -168,7 +168,7 @@ def set_up_campaign(
     return campaign
 
 
-def set_up_association(act: Act, house: House, association: Mapping[str, Any]) -> None:
+def set_up_association(act: Actor, house: Installation, association: Mapping[str, Any]) -> None:
     """The association of the example (`portal.rehearsal.inputs.example_association`), with its letterhead."""
     db.run(
         members.set_association,
@@ -183,7 +183,7 @@ def set_up_association(act: Act, house: House, association: Mapping[str, Any]) -
 
 
 def add_exhibits(
-    staff: Act, house: House, campaign_id: str, brief: briefs.Brief, stills: Sequence[bytes] = ()
+    staff: Actor, house: Installation, campaign_id: str, brief: briefs.Brief, stills: Sequence[bytes] = ()
 ) -> int:
     """The brief's exhibits; a brief holds no files, so what it says of an observation is the file.
 
@@ -209,7 +209,7 @@ def add_exhibits(
     return len(brief.exhibits)
 
 
-def publish_draft(staff: Act, campaign_id: str, brief: briefs.Brief, note: str) -> drafting.RevisionView:
+def publish_draft(staff: Actor, campaign_id: str, brief: briefs.Brief, note: str) -> drafting.RevisionView:
     """The letter composed from the brief, published as its first revision."""
     letter = db.run(drafting.create_letter, staff, campaign_id=campaign_id, brief=brief)
     versions = {
@@ -218,7 +218,7 @@ def publish_draft(staff: Act, campaign_id: str, brief: briefs.Brief, note: str) 
     return db.run(drafting.publish, staff, letter_id=letter.id, versions=versions, note=note)
 
 
-def give_works(act: Act, campaign_id: str, data: bytes, file_name: str) -> works.SubmissionView:
+def give_works(act: Actor, campaign_id: str, data: bytes, file_name: str) -> works.SubmissionView:
     """Upload a list, confirm what the preview says, submit it. Raises `portal.works.formats.spreadsheet.ReadError`."""
     assert act.member_id is not None
     member_id, result = act.member_id, works.read(data)
@@ -235,7 +235,7 @@ def give_works(act: Act, campaign_id: str, data: bytes, file_name: str) -> works
     return db.run(works.submit, act, campaign_id=campaign_id, member_id=member_id, consent="public")
 
 
-def settle_claims(acts: Iterable[Act], campaign_id: str) -> int:
+def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
     """Both members of every title listed twice say that they own it jointly; how many titles."""
     titles: set[str] = set()
     for act in acts:
@@ -249,7 +249,7 @@ def settle_claims(acts: Iterable[Act], campaign_id: str) -> int:
 
 
 def approve(
-    act: Act, round_id: str, *, naming: str = "public", listing: str = "public"
+    act: Actor, round_id: str, *, naming: str = "public", listing: str = "public"
 ) -> signoffs.ReceiptView:
     """Read the revision and sign it off, with the digests that stand on the page."""
     ballot = db.read(signoffs.ballot, act, round_id=round_id)
@@ -266,7 +266,7 @@ def approve(
     )
 
 
-def shown(ballot: signoffs.MemberBallot, act: Act) -> signoffs.Shown:
+def shown(ballot: signoffs.MemberBallot, act: Actor) -> signoffs.DisplayedDigests:
     """The digests that the sign-off page would have shown."""
     submission = db.read(
         lambda session, _act: works.latest_submission(
@@ -274,7 +274,7 @@ def shown(ballot: signoffs.MemberBallot, act: Act) -> signoffs.Shown:
         ),
         act,
     )
-    return signoffs.Shown(
+    return signoffs.DisplayedDigests(
         revision=ballot.round.revision_digest,
         submission=submission.digest if submission else None,
         consents=ballot.round.consent_digest,
@@ -282,7 +282,7 @@ def shown(ballot: signoffs.MemberBallot, act: Act) -> signoffs.Shown:
     )
 
 
-def issue(staff: Act, letter_id: str, house: House, worker: Worker) -> IssueView:
+def issue(staff: Actor, letter_id: str, house: Installation, worker: Worker) -> IssueView:
     """Reserve, seal, and let the worker sign a checkpoint over it and deliver the messages.
 
     Raises `ValueError` where the letter cannot be printed, which names the text.
@@ -290,6 +290,6 @@ def issue(staff: Act, letter_id: str, house: House, worker: Worker) -> IssueView
     view = db.run(issuance.reserve, staff, letter_id=letter_id, house=house)
     at = staff.at + timedelta(seconds=1)
     # The worker's job would do it, but keep what goes wrong to itself and try again later.
-    issuance.seal(system_act(at), issue_id=view.id, house=house)
+    issuance.seal(system_actor(at), issue_id=view.id, house=house)
     worker.drain(at)
     return db.read(letters.issue, staff, view.id)

@@ -20,7 +20,7 @@ from portal.identity import service as identity
 from portal.identity.views.login import go_on
 from portal.rehearsal import demo, scenario
 from portal.web.access import public
-from portal.web.context import current_act, signed_in
+from portal.web.context import current_actor, signed_in
 from portal.web.forms import Form
 from portal.web.local_access import is_demo_available
 
@@ -40,7 +40,7 @@ class DemoSignInForm(Form):
 @bp.app_template_global()
 def list_demo_users() -> tuple[demo.DemoUser, ...]:
     """Return the users that this request may sign in as without credentials."""
-    return db.read(demo.list_sign_in_users, current_act()) if is_demo_available() else ()
+    return db.read(demo.list_sign_in_users, current_actor()) if is_demo_available() else ()
 
 
 @bp.app_template_global()
@@ -58,7 +58,7 @@ def sign_in() -> ResponseReturnValue:
     user = next((user for user in list_demo_users() if user.email == request.form.get("user")), None)
     if user is None:
         raise NotFound
-    act = current_act()
+    act = current_actor()
     entered = identity.sign_in(act, email=user.email, password=scenario.PASSWORD)
     if isinstance(entered, identity.SecondStep):
         code = db.run(identity.issue_demo_code, act, person_id=user.id)

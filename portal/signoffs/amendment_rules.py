@@ -14,7 +14,7 @@ from datetime import datetime
 from enum import StrEnum
 
 
-class Bearing(StrEnum):
+class AnswerValidity(StrEnum):
     """How an answer stands to the text as it is now."""
 
     counts = "counts"
@@ -66,14 +66,14 @@ def since(text: str, amendments: Sequence[AmendmentView]) -> tuple[AmendmentView
     return tuple(amendments)
 
 
-def bearing(answer: Answer, amendments: Sequence[AmendmentView], at: datetime) -> Bearing:
+def bearing(answer: Answer, amendments: Sequence[AmendmentView], at: datetime) -> AnswerValidity:
     """How *answer* stands at this time to the text that *amendments* (oldest first) made of the first one."""
     later = since(answer.text, amendments)
     if not later or answer.corrections is None:
-        return Bearing.counts
+        return AnswerValidity.counts
     if not answer.corrections or any(one.id in answer.objected for one in later):
-        return Bearing.stale
-    return Bearing.waits if any(at < one.object_until for one in later) else Bearing.counts
+        return AnswerValidity.stale
+    return AnswerValidity.waits if any(at < one.object_until for one in later) else AnswerValidity.counts
 
 
 def course(
@@ -95,7 +95,7 @@ def course(
         for one in [member] if member else given:
             known = given[one]
             counting.discard(one)
-            if known is not None and bearing(known, made, at) is Bearing.counts:
+            if known is not None and bearing(known, made, at) is AnswerValidity.counts:
                 counting.add(one)
         points.append((at, len(counting)))
     return tuple(points)

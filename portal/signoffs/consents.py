@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from portal.core.digest import digest_of
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 class Naming(StrEnum):
@@ -56,25 +56,25 @@ class Consents:
 
 
 def parse_consents(value: Mapping[str, Any]) -> Consents:
-    """The consents of an approval from JSON. Raises `Invalid`: text and mandate must be given."""
-    problems: list[Problem] = []
+    """The consents of an approval from JSON. Raises `ValidationError`: text and mandate must be given."""
+    problems: list[FieldError] = []
     for key, sentence in (
-        ("text", say("An approval needs the consent to the text.")),
+        ("text", msg("An approval needs the consent to the text.")),
         (
             "mandate",
-            say("An approval needs the mandate; without it the association may not send the letter."),
+            msg("An approval needs the mandate; without it the association may not send the letter."),
         ),
     ):
         if value.get(key) is not True:
-            problems.append(Problem(key, sentence))
+            problems.append(FieldError(key, sentence))
     if value.get("naming") not in set(Naming):
-        problems.append(Problem("naming", say("Choose how your company may be named.")))
+        problems.append(FieldError("naming", msg("Choose how your company may be named.")))
     if value.get("listing") not in set(Listing):
-        problems.append(Problem("listing", say("Choose where your works may be listed.")))
+        problems.append(FieldError("listing", msg("Choose where your works may be listed.")))
     if not isinstance(value.get("corrections"), bool):
-        problems.append(Problem("corrections", say("Say whether editorial corrections are allowed.")))
+        problems.append(FieldError("corrections", msg("Say whether editorial corrections are allowed.")))
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     return Consents(
         True, True, Naming(value["naming"]), Listing(value["listing"]), corrections=value["corrections"]
     )
@@ -111,19 +111,19 @@ def consent_digest(texts: Mapping[str, Any]) -> str:
     return digest_of(texts)
 
 
-def naming_sentence(naming: Naming) -> Sentence:
+def naming_sentence(naming: Naming) -> LazyMessage:
     """What the choice means for the printed letter."""
     return {
-        Naming.public: say("Named in the addressee’s edition and in the public one."),
-        Naming.addressee: say("Named in the addressee’s edition only; counted in the public one."),
-        Naming.unnamed: say("Counted, and named nowhere."),
+        Naming.public: msg("Named in the addressee’s edition and in the public one."),
+        Naming.addressee: msg("Named in the addressee’s edition only; counted in the public one."),
+        Naming.unnamed: msg("Counted, and named nowhere."),
     }[naming]
 
 
-def listing_sentence(listing: Listing) -> Sentence:
+def listing_sentence(listing: Listing) -> LazyMessage:
     """What the choice means for the schedule of works."""
     return {
-        Listing.public: say("Listed in the schedule of both editions, where your company is named."),
-        Listing.addressee: say("Listed in the addressee’s edition only."),
-        Listing.withheld: say("Listed nowhere."),
+        Listing.public: msg("Listed in the schedule of both editions, where your company is named."),
+        Listing.addressee: msg("Listed in the addressee’s edition only."),
+        Listing.withheld: msg("Listed nowhere."),
     }[listing]

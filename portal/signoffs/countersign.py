@@ -12,13 +12,13 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Forbidden, Invalid, Problem, Stale
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.drafting import service as drafting
 from portal.lib.pdf.text.font_fallback import shown, unprintable
 from portal.members import service as members
@@ -47,27 +47,27 @@ class Signing:
 
     names: Mapping[str, str]
     title: Mapping[str, str]
-    objection: Sentence | None
+    objection: LazyMessage | None
 
 
 def countersign(
-    session: Session, act: Act, *, round_id: str, revision_digest: str, frame_digest: str
+    session: Session, act: Actor, *, round_id: str, revision_digest: str, frame_digest: str
 ) -> CountersigningView:
     """Put the officer's name under the carried letter.
 
     *revision_digest* and *frame_digest* are those of the text and of the frame that were on the screen.
 
     The tally is counted again in the same transaction and stands in the act. An officer who presses
-    twice has signed once. Raises `Stale` for another text, `Conflict` where the round is not carried,
+    twice has signed once. Raises `StaleDataError` for another text, `Conflict` where the round is not carried,
     was sent back, or its quorum no longer holds.
     """
-    about = about_of(round_id, revision_digest, frame_digest)
-    require(act, Permission.countersignature_place, about=about)
+    about = step_up_binding(round_id, revision_digest, frame_digest)
+    require_permission(act, Permission.countersignature_place, about=about)
     row = db.lock(session, Round, round_id)
     letter = drafting.hold(session, row.letter_id)
     part = _part(session, row)
     if act.person_id is None:
-        raise Forbidden(say("A countersignature is a person’s act."))
+        raise Forbidden(msg("A countersignature is a person’s act."))
     mine = session.scalars(
         sa.select(Countersignature).where(
             Countersignature.round_id == round_id, Countersignature.person_id == act.person_id
@@ -80,9 +80,9 @@ def countersign(
         raise Forbidden(why)
     view = tally.round_view(session, row)
     if revision_digest != view.revision_digest:
-        raise Stale(MOVED["revision"])
+        raise StaleDataError(MOVED["revision"])
     if frame_digest != row.frame_digest:
-        raise Stale(MOVED["frame"])
+        raise StaleDataError(MOVED["frame"])
     _require_part(session, act, view, part)
     verdict = tally.verdict(session, round_id, act.at)
     names, title = _printed(session, act, letter.languages)
@@ -117,24 +117,26 @@ def countersign(
     return _view(session, row)
 
 
-def refuse(session: Session, act: Act, *, round_id: str, reason: str) -> CountersigningView:
+def refuse(session: Session, act: Actor, *, round_id: str, reason: str) -> CountersigningView:
     """Send the carried letter back to drafting, with the reason."""
-    require(act, Permission.countersignature_refuse, about=about_of(round_id))
+    require_permission(act, Permission.countersignature_refuse, about=step_up_binding(round_id))
     row = db.lock(session, Round, round_id)
     require_live_seat(session, act, Permission.countersignature_refuse)
     part = _part(session, row)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
-        raise Invalid([Problem("reason", say("Say why, in at most %(most)s characters.", most=MAX_REASON))])
+        raise ValidationError(
+            [FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))]
+        )
     if row.frozen_at is not None or part.state is not CountersigningState.open:
-        raise Conflict(say("The officers have finished with this letter; it cannot be sent back any more."))
+        raise Conflict(msg("The officers have finished with this letter; it cannot be sent back any more."))
     refuse_countersigning(session, act, row, reason=reason)
     return _view(session, row)
 
 
-def signing_as(session: Session, act: Act, *, round_id: str) -> Signing:
+def signing_as(session: Session, act: Actor, *, round_id: str) -> Signing:
     """How the officer's countersignature would be printed, and what keeps this officer from placing it."""
-    require(act, Permission.countersignature_place, to_look=True)
+    require_permission(act, Permission.countersignature_place, to_look=True)
     row = round_row(session, round_id)
     letter = drafting.letter_of(session, row.letter_id)
     return Signing(
@@ -145,19 +147,19 @@ def signing_as(session: Session, act: Act, *, round_id: str) -> Signing:
 def _part(session: Session, row: Round) -> Countersigning:
     part = session.get(Countersigning, row.id)
     if part is None:
-        raise Conflict(say("The letter is not carried; there is nothing to countersign."))
+        raise Conflict(msg("The letter is not carried; there is nothing to countersign."))
     return part
 
 
-def _require_part(session: Session, act: Act, view: RoundView, part: Countersigning) -> None:
+def _require_part(session: Session, act: Actor, view: RoundView, part: Countersigning) -> None:
     if part.state is CountersigningState.refused:
-        raise Conflict(say("The letter was sent back to drafting; there is nothing to countersign."))
+        raise Conflict(msg("The letter was sent back to drafting; there is nothing to countersign."))
     if part.state is CountersigningState.complete:
-        raise Conflict(say("All countersignatures that are needed are there."))
+        raise Conflict(msg("All countersignatures that are needed are there."))
     if view.superseded:
-        raise Conflict(say("A newer revision was published after the vote; put that one to the vote."))
+        raise Conflict(msg("A newer revision was published after the vote; put that one to the vote."))
     if not tally.verdict(session, view.id, act.at).reached:
-        raise Conflict(say("The quorum no longer holds; the letter goes back to drafting."))
+        raise Conflict(msg("The quorum no longer holds; the letter goes back to drafting."))
 
 
 def _refuse_unprintable(texts: Iterable[str]) -> None:
@@ -166,7 +168,7 @@ def _refuse_unprintable(texts: Iterable[str]) -> None:
         plain = text.isascii() and text.isprintable()
         if not plain and (code := unprintable(text, "serif-bold")):
             raise Conflict(
-                say(
+                msg(
                     "“%(text)s” cannot be printed in the letter: no typeface has the character %(code)s. "
                     "Change your name or title first, then sign.",
                     text=shown(text),
@@ -175,7 +177,9 @@ def _refuse_unprintable(texts: Iterable[str]) -> None:
             )
 
 
-def _printed(session: Session, act: Act, languages: tuple[str, ...]) -> tuple[dict[str, str], dict[str, str]]:
+def _printed(
+    session: Session, act: Actor, languages: tuple[str, ...]
+) -> tuple[dict[str, str], dict[str, str]]:
     """The officer's name and title as printed, in every language of the letter."""
     seat = next(
         (one for one in members.live_seats(session, None, Role.officer) if one.person_id == act.person_id),
@@ -187,13 +191,13 @@ def _printed(session: Session, act: Act, languages: tuple[str, ...]) -> tuple[di
     return dict.fromkeys(languages, name), {one: titles.get(one) or known for one in languages}
 
 
-def _complete_if_all(session: Session, act: Act, row: Round, part: Countersigning) -> None:
+def _complete_if_all(session: Session, act: Actor, row: Round, part: Countersigning) -> None:
     query = sa.select(sa.func.count()).select_from(Countersignature)
     signed = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
     if signed < row.officers_needed:
         return
-    part.state = move(
-        COUNTERSIGNING_MOVES, part.state, CountersigningState.complete, say("The officers’ part")
+    part.state = transition(
+        COUNTERSIGNING_MOVES, part.state, CountersigningState.complete, msg("The officers’ part")
     )
     part.closed_at, part.closed_by = act.at, act.person_id
     session.flush()

@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 from portal.drafting.text.document import Document
 from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.consents import Consents, Naming
@@ -22,7 +22,7 @@ from portal.signoffs.models import (
     RoundState,
     Visibility,
 )
-from portal.signoffs.quorum.evaluation import Tally, Verdict, Voice
+from portal.signoffs.quorum.evaluation import Tally, Verdict, VoteChoice
 
 
 @dataclass(frozen=True)
@@ -61,9 +61,9 @@ class ReservationView:
 
 
 _VOICES: Final = {
-    Decision.approve: Voice.approve,
-    Decision.abstain: Voice.abstain,
-    Decision.decline: Voice.decline,
+    Decision.approve: VoteChoice.approve,
+    Decision.abstain: VoteChoice.abstain,
+    Decision.decline: VoteChoice.decline,
 }
 
 
@@ -91,11 +91,11 @@ class SignoffView:
         return str(self.act["shown"]["revision"])
 
     @property
-    def voice(self) -> Voice | None:
+    def voice(self) -> VoteChoice | None:
         """How it counts; None for a withdrawal."""
         if self.decision is Decision.approve_with_reservation:
             lifted = self.reservation is not None and self.reservation.state is ReservationState.lifted
-            return Voice.approve if lifted else Voice.reserve
+            return VoteChoice.approve if lifted else VoteChoice.reserve
         return _VOICES.get(self.decision)
 
     @property
@@ -166,7 +166,7 @@ class RoundView:
     amendments: tuple[AmendmentView, ...]
     subject: Mapping[str, str]
     rule: Mapping[str, Any]
-    rule_sentence: Sentence
+    rule_sentence: LazyMessage
     rule_digest: str
     consent_texts: Mapping[str, Any]
     consent_digest: str
@@ -270,7 +270,7 @@ class Frozen:
     revision_digest: str
     document: Document
     rule: Mapping[str, Any]
-    rule_sentence: Sentence
+    rule_sentence: LazyMessage
     verdict: Verdict
     roll: tuple[RollLine, ...]
     signoffs: tuple[SignoffView, ...]

@@ -7,7 +7,7 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.notifications import outbox
@@ -17,7 +17,7 @@ from portal.signoffs.receipts.document import instant
 
 def to_members(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     template: str,
     round_: RoundView,
@@ -45,7 +45,7 @@ def to_members(
 
 def to_staff(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     template: str,
     round_: RoundView,
@@ -67,7 +67,7 @@ def to_staff(
 
 
 def prepared(
-    session: Session, act: Act, *, round_: RoundView, prepared_id: str, seats: Iterable[members.SeatView]
+    session: Session, act: Actor, *, round_: RoundView, prepared_id: str, seats: Iterable[members.SeatView]
 ) -> None:
     """The signatories are told that an answer waits for one of them."""
     for seat in seats:
@@ -83,7 +83,7 @@ def prepared(
 
 
 def reminder(
-    session: Session, act: Act, *, round_: RoundView, number: int, seats: Iterable[members.SeatView]
+    session: Session, act: Actor, *, round_: RoundView, number: int, seats: Iterable[members.SeatView]
 ) -> None:
     """A reminder to these people of one member, its *number*-th."""
     for seat in seats:
@@ -99,7 +99,7 @@ def reminder(
 
 
 def receipt(
-    session: Session, act: Act, *, round_: RoundView, signoff_id: str, context: Mapping[str, Any]
+    session: Session, act: Actor, *, round_: RoundView, signoff_id: str, context: Mapping[str, Any]
 ) -> None:
     """The receipt to everybody with a seat at the acting member: the whole company is told."""
     if act.member_id is None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
 from portal.signoffs.rounds import closing, reminders
 
@@ -27,5 +27,5 @@ def register_jobs(jobs: JobRegistry) -> None:
     )
 
 
-def _close_rounds(act: Act) -> None:
+def _close_rounds(act: Actor) -> None:
     closing.close_due_rounds(act)

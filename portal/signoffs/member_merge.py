@@ -5,13 +5,13 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.i18n.messages import say, say_n, text_in
+from portal.core.i18n.messages import msg, msg_plural, text_in
 from portal.drafting import service as drafting
-from portal.members.merge_plan import Moving
+from portal.members.merge_plan import MergePlan
 from portal.signoffs.models import RollEntry, Round, RoundState, Signoff
 
 
-def moving(session: Session, *, twin_id: str) -> Moving:
+def moving(session: Session, *, twin_id: str) -> MergePlan:
     """Why the entry cannot go yet (a vote with it on the roll is not over), and what stays under it.
 
     A carried vote is over when its letter goes out or is given up: until then an approval can be withdrawn,
@@ -19,19 +19,21 @@ def moving(session: Session, *, twin_id: str) -> Moving:
     """
     running = [row for row in _on_roll(session, twin_id) if _runs(session, row)]
     refusals = tuple(
-        say(
+        msg(
             "It is on the roll of the vote on revision %(number)s of “%(subject)s”, which is not over. Merge "
             "the entries when the letter has gone out, or close the vote or give the letter up first.",
             number=drafting.revision_of(session, row.revision_id).number,
             subject=text_in(drafting.letter_of(session, row.letter_id).title, "ja"),
         )
         for row in running
-    )  # fmt: skip
+    )
     signed = session.scalar(
         sa.select(sa.func.count()).select_from(Signoff).where(Signoff.member_id == twin_id)
     )
-    told = say_n("%(n)s sign-off, in its name of then", "%(n)s sign-offs, in its name of then", signed or 0)
-    return Moving(refusals, (), (told,) if signed else ())
+    told = msg_plural(
+        "%(n)s sign-off, in its name of then", "%(n)s sign-offs, in its name of then", signed or 0
+    )
+    return MergePlan(refusals, (), (told,) if signed else ())
 
 
 def _on_roll(session: Session, member_id: str) -> list[Round]:

@@ -139,11 +139,14 @@ class Round(Base):
         sa.CheckConstraint("officers_needed >= 1", name="officers_needed"),
         # At most one vote on a letter at a time, whoever opens it and however often the button is pressed.
         sa.Index(
-            "uq_round_open", "letter_id", unique=True,
-            sqlite_where=sa.text("state = 'open'"), postgresql_where=sa.text("state = 'open'"),
+            "uq_round_open",
+            "letter_id",
+            unique=True,
+            sqlite_where=sa.text("state = 'open'"),
+            postgresql_where=sa.text("state = 'open'"),
         ),
         sa.Index("ix_round_state_deadline", "state", "deadline"),
-    )  # fmt: skip
+    )
 
 
 class ReminderStage(StrEnum):
@@ -353,7 +356,7 @@ class Objection(Base):
     )
 
 
-class HeardAnswer(Base):
+class OfflineAnswer(Base):
     """What a company said outside the portal, as one of the staff entered it; another has to confirm it."""
 
     __tablename__ = "heard_answer"
@@ -458,7 +461,7 @@ append_only(Signoff.__table__)
 append_only(PreparedAnswer.__table__)
 append_only(Amendment.__table__)
 append_only(Objection.__table__)
-append_only(HeardAnswer.__table__)
+append_only(OfflineAnswer.__table__)
 append_only(HeardOutcome.__table__)
 append_only(Countersignature.__table__)
 # What moves on is named; all else of these rows is what people voted on, objected to and signed.

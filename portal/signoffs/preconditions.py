@@ -11,15 +11,15 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
 from portal.drafting.text.document import check_text
 from portal.signoffs.consents import Consents, parse_consents
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Decision, RollEntry, Round, RoundState
-from portal.signoffs.receipts.document import Shown
+from portal.signoffs.receipts.document import DisplayedDigests
 from portal.works import service as works
 
 MAX_REASON: Final = 2_000
@@ -27,15 +27,15 @@ MAX_REASON: Final = 2_000
 
 
 MOVED: Final = {
-    "revision": say("The text is not the one that was on your screen. Read it again before you decide."),
-    "submission": say("Your works list changed after you opened this page. Read it again before you decide."),
-    "consents": say("The words of the consents are not those on your screen. Read them again."),
-    "frame": say(
+    "revision": msg("The text is not the one that was on your screen. Read it again before you decide."),
+    "submission": msg("Your works list changed after you opened this page. Read it again before you decide."),
+    "consents": msg("The words of the consents are not those on your screen. Read them again."),
+    "frame": msg(
         "Addressee, order of names or exhibits are not those that were on your screen. "
         "Read them again before you decide."
     ),
 }
-"""What is said where something shown (a field of `Shown`) is not what is there now."""
+"""What is said where something shown (a field of `DisplayedDigests`) is not what is there now."""
 
 
 class Withdrawing(StrEnum):
@@ -51,7 +51,7 @@ class Withdrawing(StrEnum):
     """The letter has its number and stays as it is; the register says from then on who withdrew."""
 
 
-WITHDRAWING_MOVED: Final = say(
+WITHDRAWING_MOVED: Final = msg(
     "The vote or the letter has moved on since you opened this page, and withdrawing means something else "
     "now. Read the page again before you withdraw."
 )
@@ -70,32 +70,32 @@ class Submission:
         return None if self.id is None else {"id": self.id, "digest": self.digest, "works": self.works}
 
 
-def roll_line_of(session: Session, act: Act, row: Round) -> RollEntry:
+def roll_line_of(session: Session, act: Actor, row: Round) -> RollEntry:
     """The acting member's line of the roll, locked: a member does one thing at a time.
 
     Raises `NotFound`, `Forbidden` for the association.
     """
     if act.member_id is None:
-        raise Forbidden(say("Sign-offs are the members’; the association cannot place one."))
+        raise Forbidden(msg("Sign-offs are the members’; the association cannot place one."))
     line = db.hold(session, RollEntry, row.id, act.member_id)
     if line is None:
-        raise NotFound(say("Your company is not on the roll of this vote."))
+        raise NotFound(msg("Your company is not on the roll of this vote."))
     return line
 
 
 def decision_of(value: Decision | str) -> Decision:
-    """A decision as sent. Raises `Invalid` for what is none, or is not placed here."""
+    """A decision as sent. Raises `ValidationError` for what is none, or is not placed here."""
     if value in set(Decision) - {Decision.withdraw}:
         return Decision(value)
-    raise Invalid([Problem("decision", say("Choose what your company decides."))])
+    raise ValidationError([FieldError("decision", msg("Choose what your company decides."))])
 
 
-def require_open(view: RoundView, act: Act) -> None:
+def require_open(view: RoundView, act: Actor) -> None:
     """Stop where the round takes no answers (any more)."""
     if view.superseded and view.state is RoundState.open:
-        raise Stale(say("A newer revision was published; this vote is over. Read the new text."))
+        raise StaleDataError(msg("A newer revision was published; this vote is over. Read the new text."))
     if not view.takes_acts(act.at):
-        raise Conflict(say("This vote takes no answers any more."))
+        raise Conflict(msg("This vote takes no answers any more."))
 
 
 def submission_now(session: Session, campaign_id: str, member_id: str) -> Submission:
@@ -106,12 +106,12 @@ def submission_now(session: Session, campaign_id: str, member_id: str) -> Submis
     return Submission(found.id, found.digest, found.count)
 
 
-def require_current(view: RoundView, submission: Submission, shown: Shown) -> None:
+def require_current(view: RoundView, submission: Submission, shown: DisplayedDigests) -> None:
     """What you saw is what you sign (DESIGN §3.2)."""
     now = shown_now(view, submission.digest).as_json()
     for name, digest in shown.as_json().items():
         if digest != now[name]:
-            raise Stale(MOVED[name])
+            raise StaleDataError(MOVED[name])
 
 
 def withdrawing_now(view: RoundView, at: datetime) -> Withdrawing:
@@ -123,9 +123,9 @@ def withdrawing_now(view: RoundView, at: datetime) -> Withdrawing:
     return Withdrawing.final if view.leads_to_letter else Withdrawing.idle
 
 
-def shown_now(view: RoundView, submission: str | None) -> Shown:
+def shown_now(view: RoundView, submission: str | None) -> DisplayedDigests:
     """What a sign-off page that is opened now shows; *submission* is the works submission's digest."""
-    return Shown(view.revision_digest, submission, view.consent_digest, view.frame_digest)
+    return DisplayedDigests(view.revision_digest, submission, view.consent_digest, view.frame_digest)
 
 
 def contents_of(
@@ -140,7 +140,9 @@ def contents_of(
     if decision is Decision.decline:
         wrong = check_text(" ".join(reason.split()), MAX_REASON)
         if wrong is not None:
-            raise Invalid([Problem("reason", wrong)], say("Say in a few words why your company declines."))
+            raise ValidationError(
+                [FieldError("reason", wrong)], msg("Say in a few words why your company declines.")
+            )
     if decision in {Decision.abstain, Decision.decline}:
         return None, None
     given = parse_consents(consents or {})
@@ -152,9 +154,11 @@ def contents_of(
     known = {one.id for one in document.sections[document.languages[0]]}
     problems = []
     if section not in known:
-        problems.append(Problem("section_id", say("Choose the part of the letter the reservation is about.")))
+        problems.append(
+            FieldError("section_id", msg("Choose the part of the letter the reservation is about."))
+        )
     if (wrong := check_text(text, MAX_REASON)) is not None:
-        problems.append(Problem("reservation", wrong))
+        problems.append(FieldError("reservation", wrong))
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     return given, {"section_id": section, "text": text}

@@ -7,15 +7,15 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import Forbidden
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
 from portal.members.authority_rules import same_name
 
 
-def require_live_seat(session: Session, act: Act, permission: Permission) -> Mapping[str, Any] | None:
+def require_live_seat(session: Session, act: Actor, permission: Permission) -> Mapping[str, Any] | None:
     """Stop unless the acting person has a live seat with a role in effect that *permission* asks for.
 
     The roles in *act* were read when the request began. A seat that ended, or whose authority was
@@ -28,12 +28,12 @@ def require_live_seat(session: Session, act: Act, permission: Permission) -> Map
     seat = members.hold_seat(session, act, *POLICY[permission].roles)
     if seat is None:
         raise Forbidden(
-            say("You may not do this any more: your seat has ended or its role is no longer in effect.")
+            msg("You may not do this any more: your seat has ended or its role is no longer in effect.")
         )
     return members.authority_record(session, seat.standing) if seat.standing else None
 
 
-def is_same_person(act: Act, person_id: str, name: str) -> bool:
+def is_same_person(act: Actor, person_id: str, name: str) -> bool:
     """Whether the acting person is this one, by account or by name.
 
     Where two people are wanted, one with two accounts is not two. Two who do share a name need a third.

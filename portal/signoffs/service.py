@@ -12,13 +12,13 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import tally as signoff_tally
-from portal.signoffs.amendment_rules import Bearing
+from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.preparation import Prepared, prepare, two_people
 from portal.signoffs.answers.preparation import latest as latest_prepared
 from portal.signoffs.answers.service import answer_reservation, lift_reservation, receipt_of, sign, withdraw
@@ -27,7 +27,7 @@ from portal.signoffs.dto import Extension, Frozen, ReceiptView, ReminderView, Ro
 from portal.signoffs.models import Decision, RollEntry, Round, RoundState, Signoff, Visibility
 from portal.signoffs.quorum.evaluation import Tally, Verdict
 from portal.signoffs.receipts import document
-from portal.signoffs.receipts.document import Shown
+from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import (
     abandon_letter,
     cancel_round,
@@ -43,11 +43,11 @@ from portal.signoffs.rounds.reminders import reminders
 from portal.signoffs.rounds.what_if import suppose
 from portal.signoffs.tally import (
     carried_round,
+    current_signoffs,
     history,
     roll,
     round_row,
     rounds_of,
-    standing,
     tally,
     verdict,
     waiting,
@@ -56,6 +56,7 @@ from portal.signoffs.tally import (
 
 __all__ = [
     "Decision",
+    "DisplayedDigests",
     "Extension",
     "Frozen",
     "MemberBallot",
@@ -66,7 +67,6 @@ __all__ = [
     "RollLine",
     "RoundView",
     "Seen",
-    "Shown",
     "Signing",
     "SignoffView",
     "Tally",
@@ -82,6 +82,7 @@ __all__ = [
     "close_due_rounds",
     "close_round",
     "countersign",
+    "current_signoffs",
     "early_demands",
     "extend_round",
     "extensions",
@@ -108,7 +109,6 @@ __all__ = [
     "show_less",
     "sign",
     "signing_as",
-    "standing",
     "suppose",
     "tally",
     "two_people",
@@ -120,10 +120,10 @@ __all__ = [
 
 
 STAY: Final = {
-    RoundState.open: say(
+    RoundState.open: msg(
         "Your company is on the roll of an open vote. Decline there, and leave when it has ended."
     ),
-    RoundState.carried: say(
+    RoundState.carried: msg(
         "Your company has approved a letter that is carried, and the letter would go out in its name all the "
         "same. Withdraw the answer in the vote first, then leave."
     ),
@@ -156,9 +156,9 @@ class MemberBallot:
         return self.stands is not None and not self.asked_anew
 
 
-def get_round(session: Session, act: Act, *, round_id: str) -> RoundView:
+def get_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """A round: any for staff, for a member those it is on the roll of; `NotFound` else."""
-    require(act, Permission.round_read)
+    require_permission(act, Permission.round_read)
     row = round_row(session, round_id)
     if not act.is_staff and db.row(session, RollEntry, round_id, act.member_id or "") is None:
         raise NotFound
@@ -170,12 +170,12 @@ def round_by_id(session: Session, round_id: str) -> RoundView:
     return signoff_tally.round_view(session, round_row(session, round_id))
 
 
-def rounds_of_campaign(session: Session, act: Act, *, campaign_id: str) -> tuple[RoundView, ...]:
+def rounds_of_campaign(session: Session, act: Actor, *, campaign_id: str) -> tuple[RoundView, ...]:
     """The campaign's rounds that the act may see, newest first.
 
     A member sees those with it on their roll, also after it has left the campaign.
     """
-    require(act, Permission.round_read)
+    require_permission(act, Permission.round_read)
     found: list[RoundView] = []
     if act.is_staff:
         for letter in drafting.letters_of(session, act, campaign_id=campaign_id):
@@ -185,7 +185,7 @@ def rounds_of_campaign(session: Session, act: Act, *, campaign_id: str) -> tuple
     return tuple(sorted(found, key=lambda one: one.opened_at, reverse=True))
 
 
-def ballot(session: Session, act: Act, *, round_id: str) -> MemberBallot:
+def ballot(session: Session, act: Actor, *, round_id: str) -> MemberBallot:
     """The round as the acting member sees it. Raises `NotFound` where it is not on the roll."""
     view = get_round(session, act, round_id=round_id)
     entry = db.row(session, RollEntry, round_id, act.member_id or "")
@@ -195,7 +195,7 @@ def ballot(session: Session, act: Act, *, round_id: str) -> MemberBallot:
     stands = acts[-1] if acts and acts[-1].voice is not None else None
     names: list[Mapping[str, str]] = []
     if view.visibility is Visibility.names:
-        stand = signoff_tally.standing(session, round_id, act.at)
+        stand = signoff_tally.current_signoffs(session, round_id, act.at)
         named = {one.member_id for one in stand.values() if one.is_public}
         names = [line.names for line in signoff_tally.roll(session, round_id) if line.member_id in named]
     return MemberBallot(
@@ -210,22 +210,22 @@ def ballot(session: Session, act: Act, *, round_id: str) -> MemberBallot:
     )
 
 
-def _is_stale(session: Session, act: Act, view: RoundView, stands: SignoffView) -> bool:
+def _is_stale(session: Session, act: Actor, view: RoundView, stands: SignoffView) -> bool:
     how = (
         signoff_tally.bearings(session, view.id, {stands.member_id: stands}, act.at)
         if view.amendments
         else {}
     )
-    return how.get(stands.member_id) is Bearing.stale
+    return how.get(stands.member_id) is AnswerValidity.stale
 
 
-def signed_revision(session: Session, act: Act, *, letter_id: str) -> str | None:
+def signed_revision(session: Session, act: Actor, *, letter_id: str) -> str | None:
     """The revision of the letter that the acting member approved last; None where there is none."""
-    require(act, Permission.signoff_read)
+    require_permission(act, Permission.signoff_read)
     return None if act.member_id is None else _signed_before(session, letter_id, act.member_id)
 
 
-@db.once
+@db.cached_query
 def _signed_before(
     session: Session, letter_id: str, member_id: str, round_number: int | None = None
 ) -> str | None:
@@ -249,23 +249,23 @@ def _signed_before(
     )
 
 
-def receipt(session: Session, act: Act, *, signoff_id: str) -> ReceiptView:
+def receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView:
     """The receipt of an act: the member's own, any for staff; `NotFound` else."""
-    require(act, Permission.signoff_read)
+    require_permission(act, Permission.signoff_read)
     row = session.get(Signoff, signoff_id)
     if row is None or (not act.is_staff and act.member_id != row.member_id):
         raise NotFound
     return receipt_of(session, row)
 
 
-def proof_text(session: Session, act: Act, *, signoff_id: str) -> str | None:
+def proof_text(session: Session, act: Actor, *, signoff_id: str) -> str | None:
     """The log proof (C2SP tlog-proof) of an act; None until a checkpoint covers it (some seconds)."""
     receipt(session, act, signoff_id=signoff_id)
     proof = log.proof_for(session, document.LOGGED, signoff_id)
     return None if proof is None else proof.text()
 
 
-def proof_document(session: Session, act: Act, *, signoff_id: str, vkey: str) -> Mapping[str, Any] | None:
+def proof_document(session: Session, act: Actor, *, signoff_id: str, vkey: str) -> Mapping[str, Any] | None:
     """Receipt, the text it is about, log proof and what opens the entry, for checking offline (`proving`).
 
     None until a checkpoint covers the entry (some seconds), or once its salt was erased.
@@ -285,19 +285,19 @@ def proof_document(session: Session, act: Act, *, signoff_id: str, vkey: str) ->
 
 
 def leave_campaign(
-    session: Session, act: Act, *, campaign_id: str, reason: str = ""
+    session: Session, act: Actor, *, campaign_id: str, reason: str = ""
 ) -> campaigns.Participant:
     """The member leaves the campaign. Raises `Conflict` while a vote keeps it there (`keeps_in`)."""
-    require(act, Permission.campaign_leave, member_id=act.member_id)
+    require_permission(act, Permission.campaign_leave, member_id=act.member_id)
     member_id = act.member_id or ""
     # Whoever opens a vote holds the campaign too: the roll is made before this member leaves, or after.
-    campaigns.hold(session, campaign_id)
+    campaigns.lock_campaign(session, campaign_id)
     if (vote := keeps_in(session, act, campaign_id=campaign_id)) is not None:
         raise Conflict(STAY[vote.state])
     return campaigns.leave(session, act, campaign_id=campaign_id, member_id=member_id, reason=reason)
 
 
-def keeps_in(session: Session, act: Act, *, campaign_id: str) -> RoundView | None:
+def keeps_in(session: Session, act: Actor, *, campaign_id: str) -> RoundView | None:
     """The vote for which the acting member cannot leave the campaign now; None: it can.
 
     An open one with it on the roll: there its answer says what it wants to say (DESIGN §4). And a carried one
@@ -315,9 +315,13 @@ def keeps_in(session: Session, act: Act, *, campaign_id: str) -> RoundView | Non
     return None
 
 
-def _signs(session: Session, act: Act, view: RoundView, member_id: str) -> bool:
+def _signs(session: Session, act: Actor, view: RoundView, member_id: str) -> bool:
     """Whether the letter of a carried vote would go out with this member's approval."""
-    stand = signoff_tally.standing(session, view.id, act.at).get(member_id) if view.leads_to_letter else None
+    stand = (
+        signoff_tally.current_signoffs(session, view.id, act.at).get(member_id)
+        if view.leads_to_letter
+        else None
+    )
     return stand is not None and stand.approves
 
 
@@ -337,6 +341,6 @@ def _on_roll(session: Session, member_id: str, *which: sa.ColumnElement[bool]) -
     return tuple(signoff_tally.round_view(session, row, reader=member_id) for row in rows)
 
 
-@db.once
+@db.cached_query
 def _of_member(session: Session, member_id: str) -> tuple[RoundView, ...]:
     return _on_roll(session, member_id)

@@ -14,7 +14,7 @@ from portal import db
 from portal.core.errors import NotFound
 from portal.drafting import service as drafting
 from portal.signoffs import amendment_rules, consents
-from portal.signoffs.amendment_rules import AmendmentView, Answer, Bearing, bearing
+from portal.signoffs.amendment_rules import AmendmentView, Answer, AnswerValidity, bearing
 from portal.signoffs.dto import (
     CountersignatureView,
     CountersigningView,
@@ -40,7 +40,7 @@ from portal.signoffs.models import (
 from portal.signoffs.quorum.evaluation import (
     Tally,
     Verdict,
-    Voice,
+    VoteChoice,
     Voter,
     evaluate,
     named_members,
@@ -97,7 +97,7 @@ def round_row(session: Session, round_id: str) -> Round:
     return row
 
 
-@db.once
+@db.cached_query
 def roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
     """The frozen roll, by member id."""
     return tuple(roll_line(row) for row in _roll(session, round_id))
@@ -126,7 +126,7 @@ def roll_line(row: RollEntry) -> RollLine:
     )
 
 
-@db.once
+@db.cached_query
 def history(session: Session, round_id: str, member_id: str | None = None) -> tuple[SignoffView, ...]:
     """Every act of the round (of one member), in its order."""
     rows = _acts(session, round_id) if member_id is None else _acts_of(session, round_id, member_id)
@@ -168,22 +168,29 @@ def reservation_view(row: Reservation) -> ReservationView:
     )
 
 
-@db.once
+@db.cached_query
 def amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
     """The editorial corrections that joined the round, oldest first."""
     return tuple(
         AmendmentView(
-            row.id, row.number, row.before_id, row.before_digest, row.revision_id, row.revision_digest,
-            row.reason, row.at, row.object_until,
+            row.id,
+            row.number,
+            row.before_id,
+            row.before_digest,
+            row.revision_id,
+            row.revision_digest,
+            row.reason,
+            row.at,
+            row.object_until,
         )
         for row in _amendments(session, round_id)
-    )  # fmt: skip
+    )
 
 
 def turned(session: Session, round_id: str, at: datetime) -> datetime:
     """The last moment up to *at* when time alone could change the count: counted then, all is as at *at*.
 
-    So a count can be asked for `db.once`, although no two requests have the same time.
+    So a count can be asked for `db.cached_query`, although no two requests have the same time.
     """
     turns = (turn for one in amendments(session, round_id) for turn in (one.at, one.object_until))
     return max((turn for turn in turns if turn <= at), default=_EVER)
@@ -197,7 +204,7 @@ def text_of(session: Session, letter_id: str, digest: str) -> drafting.RevisionS
     raise NotFound
 
 
-@db.once
+@db.cached_query
 def answers(session: Session, round_id: str) -> Mapping[str, SignoffView]:
     """Each member's latest act, unless that is a withdrawal; whether it counts, `bearings` says.
 
@@ -229,21 +236,23 @@ def signed(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) -> tuple[S
     return tuple(
         one
         for _, one in sorted(stand.items())
-        if one.voice is Voice.approve or (one.voice is Voice.reserve and not held)
+        if one.voice is VoteChoice.approve or (one.voice is VoteChoice.reserve and not held)
     )
 
 
 def holds_without(session: Session, round_id: str, gone: Collection[str], at: datetime) -> bool:
     """Whether the quorum would be there if the members with these ids had not answered."""
     row = session.get_one(Round, round_id)
-    stand = {member: one for member, one in standing(session, round_id, at).items() if member not in gone}
+    stand = {
+        member: one for member, one in current_signoffs(session, round_id, at).items() if member not in gone
+    }
     votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
     return evaluate(row.rule, voters(roll(session, round_id), stand), votes).reached
 
 
 def bearings(
     session: Session, round_id: str, given: Mapping[str, SignoffView], at: datetime
-) -> dict[str, Bearing]:
+) -> dict[str, AnswerValidity]:
     """How each of the answers stands at this time to the text as it was corrected.
 
     Of a round that is over it is said how they stood when it ended.
@@ -260,7 +269,7 @@ def course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetim
     return _course(session, round_id, turned(session, round_id, at))
 
 
-@db.once
+@db.cached_query
 def _course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
     row = round_row(session, round_id)
     made = amendments(session, round_id)
@@ -287,29 +296,31 @@ def _answer(one: SignoffView, objected: Mapping[str, set[str]]) -> Answer:
     return Answer(one.text, allowed, objected.get(one.member_id, ()))
 
 
-def standing(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
+def current_signoffs(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
     """The standing sign-off of each member at this time: its latest act, if that counts for the text."""
     if not amendments(session, round_id):
         return answers(session, round_id)
-    return _bearing(session, round_id, turned(session, round_id, at), Bearing.counts)
+    return _bearing(session, round_id, turned(session, round_id, at), AnswerValidity.counts)
 
 
 def standing_of(session: Session, round_id: str, member_id: str, at: datetime) -> Mapping[str, SignoffView]:
-    """What `standing` says of one member, without reading the others' answers."""
+    """What `current_signoffs` says of one member, without reading the others' answers."""
     latest = [_counted(session, round_id, one) for one in history(session, round_id, member_id)[-1:]]
     given = {one.member_id: one for one in latest if one.voice is not None}
-    return given if bearings(session, round_id, given, at).get(member_id) is Bearing.counts else {}
+    return given if bearings(session, round_id, given, at).get(member_id) is AnswerValidity.counts else {}
 
 
 def waiting(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
     """The approvals, by member, that count for the corrected text once the time to object is over."""
     if not amendments(session, round_id):
         return {}
-    return _bearing(session, round_id, turned(session, round_id, at), Bearing.waits)
+    return _bearing(session, round_id, turned(session, round_id, at), AnswerValidity.waits)
 
 
-@db.once
-def _bearing(session: Session, round_id: str, at: datetime, wanted: Bearing) -> Mapping[str, SignoffView]:
+@db.cached_query
+def _bearing(
+    session: Session, round_id: str, at: datetime, wanted: AnswerValidity
+) -> Mapping[str, SignoffView]:
     given = answers(session, round_id)
     how = bearings(session, round_id, given, at)
     return {member_id: one for member_id, one in given.items() if how[member_id] is wanted}
@@ -334,10 +345,10 @@ def verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     return _verdict(session, round_id, turned(session, round_id, at))
 
 
-@db.once
+@db.cached_query
 def _verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     row = round_row(session, round_id)
-    stand = standing(session, round_id, at)
+    stand = current_signoffs(session, round_id, at)
     votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
     return evaluate(row.rule, voters(roll(session, round_id), stand), votes)
 
@@ -348,10 +359,10 @@ def prospects(session: Session, round_id: str, at: datetime) -> tuple[Verdict, V
     In the second, reservations are lifted too; whoever declined or abstained is taken at his word.
     """
     row = round_row(session, round_id)
-    stand, lines = standing(session, round_id, at), roll(session, round_id)
+    stand, lines = current_signoffs(session, round_id, at), roll(session, round_id)
     votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
-    settled = {member: voice for member, voice in votes.items() if voice is not Voice.reserve}
-    best = {line.member_id: settled.get(line.member_id, Voice.approve) for line in lines}
+    settled = {member: voice for member, voice in votes.items() if voice is not VoteChoice.reserve}
+    best = {line.member_id: settled.get(line.member_id, VoteChoice.approve) for line in lines}
     entitled = voters(lines, stand)
     return evaluate(row.rule, entitled, votes), evaluate(row.rule, entitled, best)
 
@@ -436,7 +447,7 @@ def countersigning(session: Session, row: Round) -> CountersigningView | None:
     )
 
 
-@db.once
+@db.cached_query
 def rounds_of(session: Session, letter_id: str, *, reader: str | None = None) -> tuple[RoundView, ...]:
     """The letter's rounds, newest first; for *reader* see `round_view`."""
     return tuple(round_view(session, row, reader=reader) for row in _rounds(session, letter_id))

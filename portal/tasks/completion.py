@@ -8,14 +8,14 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.core.i18n.messages import Sentence, from_json, say
-from portal.core.state_machine import move
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage, from_json, msg
+from portal.core.state_machine import transition
 from portal.identity import service as identity
 from portal.jobs import queue
 from portal.notifications import outbox
 from portal.tasks.dto import File
-from portal.tasks.models import ERRAND_MOVES, Errand, ErrandState
+from portal.tasks.models import ERRAND_MOVES, ErrandState, Task
 
 TELL: Final = "errands.tell"
 """The kind of job that writes to whoever asked."""
@@ -26,35 +26,36 @@ GRACE: Final = timedelta(seconds=20)
 
 
 def end(
-    session: Session, act: Act, row: Errand, state: ErrandState, said: Sentence, file: File | None = None
+    session: Session, act: Actor, row: Task, state: ErrandState, said: LazyMessage, file: File | None = None
 ) -> None:
     """Bring the locked *row* to its end, and have that told."""
-    row.state = move(ERRAND_MOVES, row.state, state, say("The work"))
+    row.state = transition(ERRAND_MOVES, row.state, state, msg("The work"))
     row.said, row.ended_at, row.progressed_at = said.as_json(), act.at, act.at
     if file is not None:
         row.file_digest, row.file_name, row.file_type, row.file_size = (
-            file.digest, file.name, file.mimetype, file.size,
-        )  # fmt: skip
+            file.digest,
+            file.name,
+            file.mimetype,
+            file.size,
+        )
     if row.tells:
         told_at = act.at if act.at - row.asked_at > LONG else act.at + GRACE
         queue.add(session, TELL, f"{TELL}:{row.id}", {"errand_id": row.id}, told_at)
     session.flush()
 
 
-def finish(session: Session, act: Act, *, key: str, said: Sentence) -> None:
+def finish(session: Session, act: Actor, *, key: str, said: LazyMessage) -> None:
     """End the errands that follow a job (`service.follow`), in the transaction that ends it."""
-    rows = session.scalars(
-        sa.select(Errand).where(Errand.key == key, Errand.ended_at.is_(None)).with_for_update()
-    )
+    rows = session.scalars(sa.select(Task).where(Task.key == key, Task.ended_at.is_(None)).with_for_update())
     for row in rows:
         if row.state is ErrandState.waiting:
-            row.state = move(ERRAND_MOVES, row.state, ErrandState.running, say("The work"))
+            row.state = transition(ERRAND_MOVES, row.state, ErrandState.running, msg("The work"))
         end(session, act, row, ErrandState.done, said)
 
 
-def tell(session: Session, act: Act, *, errand_id: str) -> None:
+def tell(session: Session, act: Actor, *, errand_id: str) -> None:
     """Write to whoever asked, unless the end of something short was on the screen meanwhile."""
-    row = session.get(Errand, errand_id)
+    row = session.get(Task, errand_id)
     if row is None or row.ended_at is None:
         return
     if row.seen_at is not None and row.ended_at - row.asked_at <= LONG:

@@ -9,9 +9,9 @@ from enum import StrEnum
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, from_json
+from portal.core.i18n.messages import LazyMessage, from_json
 from portal.tasks import progress
-from portal.tasks.models import Errand, ErrandState
+from portal.tasks.models import ErrandState, Task
 
 QUIET: Final = timedelta(seconds=90)
 """A running errand that gave no word for so long has lost its worker; another takes it up."""
@@ -29,7 +29,7 @@ class Unit(StrEnum):
 class Step:
     """One step of an errand; ``weight`` is about how long it takes beside the others."""
 
-    words: Sentence
+    words: LazyMessage
     weight: int = 1
     unit: Unit | None = None
 
@@ -38,11 +38,11 @@ class Step:
 
 
 @dataclass(frozen=True)
-class Onward:
+class NextLink:
     """Where an errand leads once it is done: a path of the portal, and the words of the button."""
 
     path: str
-    label: Sentence
+    label: LazyMessage
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class ErrandView:
     id: str
     kind: str
     state: ErrandState
-    title: Sentence
+    title: LazyMessage
     steps: tuple[Step, ...]
     step: int
     done: int
@@ -72,8 +72,8 @@ class ErrandView:
     progressed_at: datetime | None
     ended_at: datetime | None
     seen_at: datetime | None
-    said: Sentence | None
-    onward: Onward | None
+    said: LazyMessage | None
+    onward: NextLink | None
     file: File | None
     made_a_file: bool
     """Also once its time is over, and ``file`` is None."""
@@ -105,7 +105,7 @@ class ErrandView:
         return self.steps[self.step] if running else None
 
     @property
-    def left(self) -> Sentence | None:
+    def left(self) -> LazyMessage | None:
         """The time left in words, by its rate until it last gave word; None where that cannot be known."""
         if self.state is not ErrandState.running or self.begun_at is None or self.progressed_at is None:
             return None
@@ -120,18 +120,31 @@ class ErrandView:
         )
 
 
-def view_of(row: Errand) -> ErrandView:
+def view_of(row: Task) -> ErrandView:
     """The row as others see it."""
-    onward = row.onward and Onward(row.onward["path"], from_json(row.onward["label"]))
+    onward = row.onward and NextLink(row.onward["path"], from_json(row.onward["label"]))
     file = None
     if row.file_digest is not None:
         file = File(row.file_digest, row.file_name or "file", row.file_type or "", row.file_size or 0)
     return ErrandView(
-        id=row.id, kind=row.kind, state=row.state, title=from_json(row.title),
+        id=row.id,
+        kind=row.kind,
+        state=row.state,
+        title=from_json(row.title),
         steps=tuple(Step(from_json(w), n, Unit(unit) if unit else None) for w, n, unit in row.steps),
-        step=row.step, done=row.done, total=row.total, asked_at=row.asked_at, begun_at=row.begun_at,
-        progressed_at=row.progressed_at, ended_at=row.ended_at, seen_at=row.seen_at,
-        said=from_json(row.said) if row.said else None, onward=onward or None, file=file,
-        made_a_file=row.file_name is not None, can_cancel=row.can_cancel, tells=row.tells,
+        step=row.step,
+        done=row.done,
+        total=row.total,
+        asked_at=row.asked_at,
+        begun_at=row.begun_at,
+        progressed_at=row.progressed_at,
+        ended_at=row.ended_at,
+        seen_at=row.seen_at,
+        said=from_json(row.said) if row.said else None,
+        onward=onward or None,
+        file=file,
+        made_a_file=row.file_name is not None,
+        can_cancel=row.can_cancel,
+        tells=row.tells,
         payload=row.payload,
-    )  # fmt: skip
+    )

@@ -37,7 +37,7 @@ ERRAND_MOVES: Final[Mapping[ErrandState, frozenset[ErrandState]]] = {
 }
 
 
-class Errand(Base):
+class Task(Base):
     """One piece of work for one person, from one seat's company."""
 
     __tablename__ = "errand"
@@ -83,7 +83,11 @@ class Errand(Base):
         sa.Index("ix_errand_ended_at", "ended_at"),
         # Asked twice at once, it is done once.
         sa.Index(
-            "uq_errand_open", "person_id", "key", unique=True,
-            sqlite_where=sa.text("ended_at IS NULL"), postgresql_where=sa.text("ended_at IS NULL"),
+            "uq_errand_open",
+            "person_id",
+            "key",
+            unique=True,
+            sqlite_where=sa.text("ended_at IS NULL"),
+            postgresql_where=sa.text("ended_at IS NULL"),
         ),
-    )  # fmt: skip
+    )

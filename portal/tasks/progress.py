@@ -11,7 +11,7 @@ from datetime import timedelta
 from fractions import Fraction
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
 SOONEST: Final = timedelta(seconds=2)
 """Before this nothing is said: the rate of the first moments is that of opening files."""
@@ -46,14 +46,14 @@ def time_left(done: Fraction, elapsed: timedelta) -> timedelta | None:
     return left if left <= LONGEST else None
 
 
-def words(left: timedelta | None) -> Sentence | None:
+def words(left: timedelta | None) -> LazyMessage | None:
     """The time left for a person; None where nothing is known. Rounded up: nobody minds being early."""
     if left is None:
         return None
     minutes = -(-left // timedelta(minutes=1))
     if left < timedelta(minutes=1):
-        return say("less than a minute")
+        return msg("less than a minute")
     if minutes < 90:
-        return say_n("about %(n)s minute", "about %(n)s minutes", minutes)
+        return msg_plural("about %(n)s minute", "about %(n)s minutes", minutes)
     hours = -(-left // timedelta(hours=1))
-    return say_n("about %(n)s hour", "about %(n)s hours", hours)
+    return msg_plural("about %(n)s hour", "about %(n)s hours", hours)

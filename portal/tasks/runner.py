@@ -19,15 +19,15 @@ from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, system_act
-from portal.core.errors import Busy, Conflict, Refused
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, system_actor
+from portal.core.errors import Busy, Conflict, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.jobs.worker import Handler
 from portal.tasks import completion
 from portal.tasks.dto import File
-from portal.tasks.models import ERRAND_MOVES, Errand, ErrandState
+from portal.tasks.models import ERRAND_MOVES, ErrandState, Task
 
 log = logging.getLogger(__name__)
 
@@ -85,7 +85,7 @@ class Progress:
             return
         try:
             held = db.run(
-                _report, system_act(self.now()), where=self._where, step=self._step, done=done, total=total
+                _report, system_actor(self.now()), where=self._where, step=self._step, done=done, total=total
             )
         except (SQLAlchemyError, Conflict, Busy):
             log.warning("progress could not be written", exc_info=True)  # the next time, then
@@ -100,7 +100,7 @@ class Doing(Progress):
 
     def __init__(self, key: str, at: datetime) -> None:
         super().__init__({"key": key}, at)
-        db.run(_follow, system_act(at), key=key)
+        db.run(_follow, system_actor(at), key=key)
 
     def __call__(self, done: int, total: int | None) -> None:
         try:
@@ -109,31 +109,29 @@ class Doing(Progress):
             return
 
 
-def _follow(session: Session, act: Act, *, key: str) -> None:
+def _follow(session: Session, act: Actor, *, key: str) -> None:
     """The job begins (anew): so do the errands that follow it."""
-    rows = session.scalars(
-        sa.select(Errand).where(Errand.key == key, Errand.ended_at.is_(None)).with_for_update()
-    )
+    rows = session.scalars(sa.select(Task).where(Task.key == key, Task.ended_at.is_(None)).with_for_update())
     for row in rows:
         _begun(row, act)
 
 
-def _begun(row: Errand, act: Act) -> None:
-    row.state = move(ERRAND_MOVES, row.state, ErrandState.running, say("The work"))
+def _begun(row: Task, act: Actor) -> None:
+    row.state = transition(ERRAND_MOVES, row.state, ErrandState.running, msg("The work"))
     row.tries += 1
     row.step, row.done, row.total = 0, 0, None
     row.begun_at = row.progressed_at = act.at
 
 
 def _report(
-    session: Session, act: Act, *, where: Mapping[str, Any], step: int, done: int, total: int | None
+    session: Session, act: Actor, *, where: Mapping[str, Any], step: int, done: int, total: int | None
 ) -> bool:
     update = (
-        sa.update(Errand)
-        .where(*(getattr(Errand, name) == value for name, value in where.items()))
-        .where(Errand.state == ErrandState.running)
+        sa.update(Task)
+        .where(*(getattr(Task, name) == value for name, value in where.items()))
+        .where(Task.state == ErrandState.running)
         .values(step=step, done=done, total=total, progressed_at=act.at)
-        .returning(Errand.id)
+        .returning(Task.id)
     )
     return bool(session.scalars(update).all())
 
@@ -142,17 +140,17 @@ def _report(
 
 
 @dataclass(frozen=True)
-class Ending:
+class TaskResult:
     """What is left to do: ``last`` changes everything in one transaction and says what came of it."""
 
-    last: Callable[[Session, Act], Sentence]
+    last: Callable[[Session, Actor], LazyMessage]
     file: File | None = None
 
 
-Work = Callable[[Act, Mapping[str, Any], Progress], Ending]
+Work = Callable[[Actor, Mapping[str, Any], Progress], TaskResult]
 """Does the long part of an errand, outside of any transaction, in the name of whoever asked.
 
-May be called several times for one errand. Raises `Refused` where it cannot be done; what it says is told.
+May be called several times for one errand. Raises `PortalError` where it cannot be done; what it says is told.
 """
 
 
@@ -161,13 +159,13 @@ class _Begun:
     id: str
     kind: str
     tries: int
-    act: Act
+    act: Actor
     payload: Mapping[str, Any]
 
 
-def _begin(session: Session, act: Act, *, errand_id: str) -> _Begun | None:
+def _begin(session: Session, act: Actor, *, errand_id: str) -> _Begun | None:
     """Take the errand up; None where it is over, or begun too often (then it is ended)."""
-    row = session.get(Errand, errand_id, with_for_update=True, populate_existing=True)
+    row = session.get(Task, errand_id, with_for_update=True, populate_existing=True)
     if row is None or row.ended_at is not None:
         return None
     if row.tries >= TRIES:
@@ -177,32 +175,38 @@ def _begin(session: Session, act: Act, *, errand_id: str) -> _Begun | None:
     return _Begun(row.id, row.kind, row.tries, _asker(row, act), row.payload)
 
 
-def _asker(row: Errand, act: Act) -> Act:
+def _asker(row: Task, act: Actor) -> Actor:
     """An act of whoever asked, at the time of *act*; without the proof of identity, which was for then."""
     given = row.asker
-    return Act(
-        at=act.at, person_id=row.person_id, person_name=given["person_name"], member_id=row.member_id,
-        roles=frozenset(Role(one) for one in given["roles"]), language=given["language"],
-        address=given["address"], user_agent=given["user_agent"], request_id=given["request_id"],
+    return Actor(
+        at=act.at,
+        person_id=row.person_id,
+        person_name=given["person_name"],
+        member_id=row.member_id,
+        roles=frozenset(Role(one) for one in given["roles"]),
+        language=given["language"],
+        address=given["address"],
+        user_agent=given["user_agent"],
+        request_id=given["request_id"],
         authority=given["authority"],
-    )  # fmt: skip
+    )
 
 
-_WENT_WRONG: Final = say("Something went wrong on our side, and nothing was changed. Please try again.")
+_WENT_WRONG: Final = msg("Something went wrong on our side, and nothing was changed. Please try again.")
 
 
-def _end(session: Session, act: Act, *, begun: _Begun, done: Ending) -> None:
+def _end(session: Session, act: Actor, *, begun: _Begun, done: TaskResult) -> None:
     row = _held(session, begun)
     said = done.last(session, act)
     completion.end(session, act, row, ErrandState.done, said, done.file)
 
 
-def _refuse(session: Session, act: Act, *, begun: _Begun, said: Sentence) -> None:
+def _refuse(session: Session, act: Actor, *, begun: _Begun, said: LazyMessage) -> None:
     completion.end(session, act, _held(session, begun), ErrandState.refused, said)
 
 
-def _held(session: Session, begun: _Begun) -> Errand:
-    row = db.lock(session, Errand, begun.id)
+def _held(session: Session, begun: _Begun) -> Task:
+    row = db.lock(session, Task, begun.id)
     if row.state is not ErrandState.running or row.tries != begun.tries:
         raise Stopped
     return row
@@ -211,7 +215,7 @@ def _held(session: Session, begun: _Begun) -> Errand:
 def doer(works: Mapping[str, Work]) -> Handler:
     """The job's handler that does the errands of the kinds in *works*."""
 
-    def do(act: Act, payload: Mapping[str, Any]) -> None:
+    def do(act: Actor, payload: Mapping[str, Any]) -> None:
         begun = db.run(_begin, act, errand_id=payload["errand_id"])
         if begun is None:
             return
@@ -221,7 +225,7 @@ def doer(works: Mapping[str, Work]) -> Handler:
             db.run(_end, replace(begun.act, at=progress.now()), begun=begun, done=done)
         except Stopped:
             return
-        except Refused as refused:
+        except PortalError as refused:
             if isinstance(refused, Busy) and begun.tries < TRIES:
                 raise  # nobody has decided anything: the queue brings it back
             _give_up(begun, progress.now(), refused.sentence)
@@ -234,9 +238,9 @@ def doer(works: Mapping[str, Work]) -> Handler:
     return do
 
 
-def _give_up(begun: _Begun, now: datetime, said: Sentence) -> None:
+def _give_up(begun: _Begun, now: datetime, said: LazyMessage) -> None:
     try:
-        db.run(_refuse, system_act(now), begun=begun, said=said)
+        db.run(_refuse, system_actor(now), begun=begun, said=said)
     except Stopped:
         return
 
@@ -244,7 +248,7 @@ def _give_up(begun: _Begun, now: datetime, said: Sentence) -> None:
 def teller() -> Handler:
     """The job's handler that tells of the end."""
 
-    def tell(act: Act, payload: Mapping[str, Any]) -> None:
+    def tell(act: Actor, payload: Mapping[str, Any]) -> None:
         db.run(completion.tell, act, errand_id=payload["errand_id"])
 
     return tell
@@ -253,7 +257,7 @@ def teller() -> Handler:
 # --- sweeping -------------------------------------------------------------------------------------
 
 
-def sweep(act: Act, files: Files, *, kept: timedelta) -> None:
+def sweep(act: Actor, files: Files, *, kept: timedelta) -> None:
     """Remove passing files whose time is over, then errands that ended long ago.
 
     *kept*: for how long a file that was made can be downloaded, at most `SWEPT`.
@@ -263,25 +267,23 @@ def sweep(act: Act, files: Files, *, kept: timedelta) -> None:
     db.run(_forget, act, kept)
 
 
-def is_past(session: Session, act: Act, *, kept: timedelta) -> bool:
+def is_past(session: Session, act: Actor, *, kept: timedelta) -> bool:
     """Whether `sweep` may find something: a look."""
-    past = Errand.ended_at < act.at - min(kept, GIVEN_KEPT)
-    return session.scalar(sa.select(Errand.id).where(past).limit(1)) is not None
+    past = Task.ended_at < act.at - min(kept, GIVEN_KEPT)
+    return session.scalar(sa.select(Task.id).where(past).limit(1)) is not None
 
 
-def _over(session: Session, act: Act, kept: timedelta) -> tuple[str, ...]:
+def _over(session: Session, act: Actor, kept: timedelta) -> tuple[str, ...]:
     """Files that errands refer to, but only those for which their time is over."""
     over, needed = set[str | None](), set[str | None]()
-    for column, period in ((Errand.given, GIVEN_KEPT), (Errand.file_digest, kept)):
-        for digest, ended_at in session.execute(
-            sa.select(column, Errand.ended_at).where(column.is_not(None))
-        ):
+    for column, period in ((Task.given, GIVEN_KEPT), (Task.file_digest, kept)):
+        for digest, ended_at in session.execute(sa.select(column, Task.ended_at).where(column.is_not(None))):
             (over if ended_at is not None and ended_at < act.at - period else needed).add(digest)
     return tuple(sorted(digest for digest in over - needed if digest))
 
 
-def _forget(session: Session, act: Act, kept: timedelta) -> None:
-    session.execute(sa.delete(Errand).where(Errand.ended_at < act.at - SWEPT))
+def _forget(session: Session, act: Actor, kept: timedelta) -> None:
+    session.execute(sa.delete(Task).where(Task.ended_at < act.at - SWEPT))
     # Or it would be offered again, were a longer period chosen.
-    removed = Errand.ended_at < act.at - kept, Errand.file_digest.is_not(None)
-    session.execute(sa.update(Errand).where(*removed).values(file_digest=None))
+    removed = Task.ended_at < act.at - kept, Task.file_digest.is_not(None)
+    session.execute(sa.update(Task).where(*removed).values(file_digest=None))

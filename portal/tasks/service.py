@@ -9,24 +9,60 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.jobs import queue
 from portal.tasks.completion import TELL, finish
-from portal.tasks.dto import ErrandView, File, Onward, Step, Unit, view_of
-from portal.tasks.models import ERRAND_MOVES, LONGEST_KEY, Errand, ErrandState
-from portal.tasks.runner import Doing, Ending, Files, Progress, Stopped, Work, doer, is_past, sweep, teller
+from portal.tasks.dto import ErrandView, File, NextLink, Step, Unit, view_of
+from portal.tasks.models import ERRAND_MOVES, LONGEST_KEY, ErrandState, Task
+from portal.tasks.runner import (
+    Doing,
+    Files,
+    Progress,
+    Stopped,
+    TaskResult,
+    Work,
+    doer,
+    is_past,
+    sweep,
+    teller,
+)
 
 __all__ = [
-    "DO", "TELL", "Doing", "Ending", "ErrandState", "ErrandView", "File", "Files", "Onward",
-    "Progress", "Step", "Stopped", "Unit", "Work", "ask", "by_key", "cancel", "doer", "errand", "file_of",
-    "finish", "follow", "is_past", "mine", "seen", "sweep", "teller", "unseen",
-]  # fmt: skip
+    "DO",
+    "TELL",
+    "Doing",
+    "ErrandState",
+    "ErrandView",
+    "File",
+    "Files",
+    "NextLink",
+    "Progress",
+    "Step",
+    "Stopped",
+    "TaskResult",
+    "Unit",
+    "Work",
+    "ask",
+    "by_key",
+    "cancel",
+    "doer",
+    "errand",
+    "file_of",
+    "finish",
+    "follow",
+    "is_past",
+    "mine",
+    "seen",
+    "sweep",
+    "teller",
+    "unseen",
+]
 
 DO: Final = "errands.do"
 """The kind of job that does an errand."""
@@ -40,14 +76,14 @@ _SHOWN: Final = 20
 
 def ask(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     kind: str,
     key: str,
-    title: Sentence,
+    title: LazyMessage,
     steps: Sequence[Step],
     payload: Mapping[str, Any],
-    onward: Onward | None = None,
+    onward: NextLink | None = None,
     given: str | None = None,
     can_cancel: bool = True,
 ) -> str:
@@ -70,13 +106,13 @@ def ask(
 
 def follow(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     kind: str,
     key: str,
-    title: Sentence,
+    title: LazyMessage,
     steps: Sequence[Step],
-    onward: Onward,
+    onward: NextLink,
 ) -> str | None:
     """Show the act's person how a job goes that is another room's own; it tells by `Doing`, and by `finish`.
 
@@ -94,116 +130,127 @@ def follow(
     return row.id
 
 
-def _open(session: Session, act: Act, key: str) -> str | None:
+def _open(session: Session, act: Actor, key: str) -> str | None:
     return session.scalar(
-        sa.select(Errand.id).where(
-            Errand.person_id == act.person_id, Errand.key == key, Errand.ended_at.is_(None)
-        )
+        sa.select(Task.id).where(Task.person_id == act.person_id, Task.key == key, Task.ended_at.is_(None))
     )
 
 
 def _row(
-    act: Act,
+    act: Actor,
     *,
     kind: str,
     key: str,
-    title: Sentence,
+    title: LazyMessage,
     steps: Sequence[Step],
     payload: Mapping[str, Any],
-    onward: Onward | None,
-) -> Errand:
+    onward: NextLink | None,
+) -> Task:
     asker = {
-        "person_name": act.person_name, "roles": sorted(role.value for role in act.roles),
-        "language": act.language, "address": act.address, "user_agent": act.user_agent,
-        "request_id": act.request_id, "authority": act.authority,
-    }  # fmt: skip
-    return Errand(
-        id=new_id(), kind=kind, key=key, person_id=act.person_id, member_id=act.member_id, asker=asker,
-        title=title.as_json(), steps=[one.as_json() for one in steps], payload=dict(payload),
+        "person_name": act.person_name,
+        "roles": sorted(role.value for role in act.roles),
+        "language": act.language,
+        "address": act.address,
+        "user_agent": act.user_agent,
+        "request_id": act.request_id,
+        "authority": act.authority,
+    }
+    return Task(
+        id=new_id(),
+        kind=kind,
+        key=key,
+        person_id=act.person_id,
+        member_id=act.member_id,
+        asker=asker,
+        title=title.as_json(),
+        steps=[one.as_json() for one in steps],
+        payload=dict(payload),
         onward={"path": onward.path, "label": onward.label.as_json()} if onward else None,
-        state=ErrandState.waiting, tries=0, step=0, done=0, asked_at=act.at,
-    )  # fmt: skip
+        state=ErrandState.waiting,
+        tries=0,
+        step=0,
+        done=0,
+        asked_at=act.at,
+    )
 
 
 # --- one's own ------------------------------------------------------------------------------------
 
 
-def _own(session: Session, act: Act, errand_id: str, *, lock: bool = False) -> Errand:
+def _own(session: Session, act: Actor, errand_id: str, *, lock: bool = False) -> Task:
     """The errand, if this person asked for it in this seat's name; staff have no right to others' either."""
-    require(act, Permission.errand_use)
-    row = db.lock(session, Errand, errand_id) if lock else session.get(Errand, errand_id)
+    require_permission(act, Permission.errand_use)
+    row = db.lock(session, Task, errand_id) if lock else session.get(Task, errand_id)
     whose = None if row is None else (row.person_id, row.member_id)
     if row is None or act.person_id is None or whose != (act.person_id, act.member_id):
         raise NotFound
     return row
 
 
-def errand(session: Session, act: Act, *, errand_id: str) -> ErrandView:
+def errand(session: Session, act: Actor, *, errand_id: str) -> ErrandView:
     """One errand of one's own; `NotFound` for everybody else's."""
     return view_of(_own(session, act, errand_id))
 
 
-def mine(session: Session, act: Act) -> tuple[ErrandView, ...]:
+def mine(session: Session, act: Actor) -> tuple[ErrandView, ...]:
     """What this person asked for in this seat's name, the newest first."""
-    require(act, Permission.errand_use)
+    require_permission(act, Permission.errand_use)
     return tuple(view_of(row) for row in session.scalars(_of(act.person_id, act.member_id).limit(MOST)))
 
 
-def unseen(session: Session, act: Act) -> tuple[ErrandView, ...]:
+def unseen(session: Session, act: Actor) -> tuple[ErrandView, ...]:
     """The person's errands that run, or whose end was not on the screen yet: one look into an index."""
     return tuple(view_of(row) for row in _unseen(session, act.person_id, act.member_id))
 
 
 @db.prepared
-def _unseen(person_id: str | None, member_id: str | None) -> sa.Select[Errand]:
-    return _of(person_id, member_id).where(Errand.seen_at.is_(None)).limit(_SHOWN)
+def _unseen(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
+    return _of(person_id, member_id).where(Task.seen_at.is_(None)).limit(_SHOWN)
 
 
-def _of(person_id: str | None, member_id: str | None) -> sa.Select[Errand]:
+def _of(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
     return (
-        sa.select(Errand)
-        .where(Errand.person_id == person_id, Errand.member_id.is_not_distinct_from(member_id))
-        .order_by(Errand.id.desc())
+        sa.select(Task)
+        .where(Task.person_id == person_id, Task.member_id.is_not_distinct_from(member_id))
+        .order_by(Task.id.desc())
     )
 
 
 def by_key(session: Session, key: str) -> ErrandView | None:
     """The latest errand of a key, for the room that made it. Access is the caller's."""
-    row = session.scalars(
-        sa.select(Errand).where(Errand.key == key).order_by(Errand.id.desc()).limit(1)
-    ).first()
+    row = session.scalars(sa.select(Task).where(Task.key == key).order_by(Task.id.desc()).limit(1)).first()
     return None if row is None else view_of(row)
 
 
-def file_of(session: Session, act: Act, *, errand_id: str) -> File:
+def file_of(session: Session, act: Actor, *, errand_id: str) -> File:
     """The file that the errand made. Raises `NotFound` where there is none, or its time is over."""
     found = view_of(_own(session, act, errand_id))
     if not found.made_a_file:
         raise NotFound
     if found.file is None:
-        raise NotFound(say("The file is no longer kept. Ask for it again."))
+        raise NotFound(msg("The file is no longer kept. Ask for it again."))
     return found.file
 
 
-def seen(session: Session, act: Act, *, errand_id: str) -> None:
+def seen(session: Session, act: Actor, *, errand_id: str) -> None:
     """The end was on the screen: it is not told again."""
     row = _own(session, act, errand_id, lock=True)
     if row.ended_at is not None and row.seen_at is None:
         row.seen_at = act.at
 
 
-def cancel(session: Session, act: Act, *, errand_id: str) -> ErrandView:
+def cancel(session: Session, act: Actor, *, errand_id: str) -> ErrandView:
     """Stop it. Raises `Conflict` where it is over, or must not be stopped.
 
     A worker that has it notices when it next gives word, at the latest when it wants to finish.
     """
     row = _own(session, act, errand_id, lock=True)
     if row.ended_at is not None:
-        raise Conflict(say("This is over already."))
+        raise Conflict(msg("This is over already."))
     if not row.can_cancel:
-        raise Conflict(say("This cannot be stopped any more."))
-    row.state = move(ERRAND_MOVES, row.state, ErrandState.cancelled, say("The work"))
+        raise Conflict(msg("This cannot be stopped any more."))
+    row.state = transition(ERRAND_MOVES, row.state, ErrandState.cancelled, msg("The work"))
     row.ended_at = row.seen_at = act.at
-    row.said = say("You stopped this. Nothing was changed.").as_json()
+    row.said = msg("You stopped this. Nothing was changed.").as_json()
     session.flush()
     return view_of(row)

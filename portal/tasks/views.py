@@ -12,39 +12,39 @@ from flask_babel import format_decimal
 from flask_login import current_user
 
 from portal import db
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.tasks import service
 from portal.tasks.service import ErrandState, ErrandView, Files, Unit
 from portal.web.access import route
-from portal.web.context import current_act, signed_in
+from portal.web.context import current_actor, signed_in
 from portal.web.hooks import get_hooks
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("errands", __name__)
 
-STATE_WORDS: Mapping[ErrandState, tuple[Sentence, str]] = {
-    ErrandState.waiting: (say("waits its turn"), "wait"),
-    ErrandState.running: (say("in progress"), "info"),
-    ErrandState.done: (say("done"), "good"),
-    ErrandState.refused: (say("could not be done"), "bad"),
-    ErrandState.cancelled: (say("stopped"), "plain"),
+STATE_WORDS: Mapping[ErrandState, tuple[LazyMessage, str]] = {
+    ErrandState.waiting: (msg("waits its turn"), "wait"),
+    ErrandState.running: (msg("in progress"), "info"),
+    ErrandState.done: (msg("done"), "good"),
+    ErrandState.refused: (msg("could not be done"), "bad"),
+    ErrandState.cancelled: (msg("stopped"), "plain"),
 }
 _TOLD = "errands-told"
 
 
 @bp.app_template_global("errand_counts")
-def counts(errand: ErrandView) -> Sentence | None:
+def counts(errand: ErrandView) -> LazyMessage | None:
     """How much of the current step is done, in its unit; None where nothing is counted."""
     step = errand.current
     if step is None or step.unit is None or errand.total is None:
         return None
     done, total = format_decimal(errand.done), format_decimal(errand.total)
     if step.unit == Unit.rows:
-        return say("%(done)s of %(total)s rows", done=done, total=total)
+        return msg("%(done)s of %(total)s rows", done=done, total=total)
     if step.unit == Unit.editions:
-        return say("%(done)s of %(total)s editions", done=done, total=total)
-    return say("%(done)s of %(total)s files", done=done, total=total)
+        return msg("%(done)s of %(total)s editions", done=done, total=total)
+    return msg("%(done)s of %(total)s files", done=done, total=total)
 
 
 # --- pages ----------------------------------------------------------------------------------------
@@ -54,14 +54,14 @@ def counts(errand: ErrandView) -> Sentence | None:
 def index() -> ResponseReturnValue:
     """What one has asked for of late."""
     return render_template(
-        "errands/index.html", errands=db.read(service.mine, current_act()), states=STATE_WORDS
+        "errands/index.html", errands=db.read(service.mine, current_actor()), states=STATE_WORDS
     )
 
 
 @route(bp, "/work/<errand_id>", Permission.errand_use)
 def show(errand_id: str) -> ResponseReturnValue:
     """How far it is; after its end, what came of it and where it leads."""
-    act = current_act()
+    act = current_actor()
     found = db.read(service.errand, act, errand_id=errand_id)
     return render_template(
         "errands/show.html",
@@ -75,7 +75,7 @@ def show(errand_id: str) -> ResponseReturnValue:
 @route(bp, "/work/<errand_id>/file", Permission.errand_use)
 def file(errand_id: str) -> ResponseReturnValue:
     """The file that was made."""
-    found = db.read(service.file_of, current_act(), errand_id=errand_id)
+    found = db.read(service.file_of, current_actor(), errand_id=errand_id)
     data = cast("Files", current_app.extensions["rensho-passing"]).get(found.digest)
     return send_file(
         io.BytesIO(data), mimetype=found.mimetype, as_attachment=True, download_name=found.name, max_age=0
@@ -85,15 +85,15 @@ def file(errand_id: str) -> ResponseReturnValue:
 @route(bp, "/work/<errand_id>/seen", Permission.errand_use, methods=("POST",))
 def seen(errand_id: str) -> ResponseReturnValue:
     """The end was on the screen."""
-    db.run(service.seen, current_act(), errand_id=errand_id)
+    db.run(service.seen, current_actor(), errand_id=errand_id)
     return "", 204
 
 
 @route(bp, "/work/<errand_id>/stop", Permission.errand_use, methods=("POST",))
 def stop(errand_id: str) -> ResponseReturnValue:
     """Stop it, where that does no harm."""
-    db.run(service.cancel, current_act(), errand_id=errand_id)
-    return done(say("You stopped this. Nothing was changed."), ".show", errand_id=errand_id)
+    db.run(service.cancel, current_actor(), errand_id=errand_id)
+    return flash_and_redirect(msg("You stopped this. Nothing was changed."), ".show", errand_id=errand_id)
 
 
 # --- the frame of every page ----------------------------------------------------------------------
@@ -104,7 +104,7 @@ def _unseen() -> tuple[ErrandView, ...]:
     if not current_user.is_authenticated or signed_in().seat_id is None:
         return ()
     if "errands_unseen" not in g:
-        g.errands_unseen = db.read(service.unseen, current_act())
+        g.errands_unseen = db.read(service.unseen, current_actor())
     return cast("tuple[ErrandView, ...]", g.errands_unseen)
 
 

@@ -12,14 +12,14 @@ from flask_login import current_user
 from werkzeug.exceptions import BadRequest
 
 from portal.config import Settings
-from portal.core.errors import Forbidden, NotFound, Refused, Stale
-from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.errors import Forbidden, NotFound, PortalError, StaleDataError
+from portal.core.i18n.messages import LazyMessage, msg, text_in
 from portal.core.permissions import OWN, POLICY, Permission
 from portal.web.context import (
     SAFE_METHODS,
     SecondFactorNeeded,
     SignInNeeded,
-    current_act,
+    current_actor,
     language,
     signed_in,
 )
@@ -115,18 +115,20 @@ def _meanwhile() -> ResponseReturnValue:
 
     It shows and does nothing: a copied cookie may be what asks. But it does not throw the browser out
     either, in which the newer token is by now. A part that fetches itself stays as it is; a page is loaded
-    by way of the sign-in page, which leads on who is signed in. Raises `Stale` for a form.
+    by way of the sign-in page, which leads on who is signed in. Raises `StaleDataError` for a form.
     """
     if request.method not in SAFE_METHODS:
-        raise Stale(say("Another page of this browser was at work at this moment. Send it once more."))
+        raise StaleDataError(
+            msg("Another page of this browser was at work at this moment. Send it once more.")
+        )
     if request.headers.get("HX-Request"):
         return "", 204
     return redirect(url_for("identity.sign_in", next=request.full_path.rstrip("?")), 303)
 
 
-def _refusal() -> Refused:
+def _refusal() -> PortalError:
     """For who lacks the role: that they may not; of a thing that is not theirs to see, that there is none."""
-    act = current_act()
+    act = current_actor()
     return Forbidden() if act.is_staff or get_hooks().can_see(act, request.view_args or {}) else NotFound()
 
 
@@ -134,19 +136,19 @@ def _same_seat() -> None:
     """A form is sent for whom its page was opened for, and for nobody else.
 
     All tabs of a browser share one session, and with it one seat: without this, choosing another seat in
-    one tab would let the form of another tab act for the other company. Raises `Stale`.
+    one tab would let the form of another tab act for the other company. Raises `StaleDataError`.
     """
     if request.method in SAFE_METHODS:
         return
     who, shown = signed_in(), request.form.get(SEAT_FIELD)
     if who.seat_id is None:
-        raise Stale(
-            say("Choose first for whom you act; the seat you acted from has ended, or none is chosen yet.")
+        raise StaleDataError(
+            msg("Choose first for whom you act; the seat you acted from has ended, or none is chosen yet.")
         )
     if shown is not None and shown != who.seat_id:
         now, then = seat_words(who.member_names, who.seat_id), _words_of(shown)
-        raise Stale(
-            say(
+        raise StaleDataError(
+            msg(
                 "You now act for %(now)s in this browser; this page was opened for %(then)s. "
                 "Nothing was done. Choose for whom you want to act, then load the page again.",
                 now=now,
@@ -155,19 +157,19 @@ def _same_seat() -> None:
         )
 
 
-def seat_words(names: Mapping[str, str] | None, seat_id: str | None) -> Sentence | str:
+def seat_words(names: Mapping[str, str] | None, seat_id: str | None) -> LazyMessage | str:
     """For whom a seat acts, as a part of a sentence."""
     if seat_id is None:
-        return say("nobody")
+        return msg("nobody")
     if not names:
-        return say("the association")
+        return msg("the association")
     return str(text_in(names, language()))
 
 
-def _words_of(seat_id: str) -> Sentence | str:
+def _words_of(seat_id: str) -> LazyMessage | str:
     """For whom the seat shown on the page acts; only of the person's own seats, live or ended."""
     own, names = get_hooks().find_seat_names(seat_id, signed_in().person_id) if seat_id else (False, None)
-    return seat_words(names, seat_id) if own else say("somebody else")
+    return seat_words(names, seat_id) if own else msg("somebody else")
 
 
 def read_head_as_get() -> None:
@@ -187,7 +189,7 @@ def refuse_nonsense() -> None:
     """
     settings: Settings = current_app.extensions["rensho-settings"]
     if request.endpoint not in PROBES and _host() not in settings.hosts:
-        raise Refused(say("This portal is reached at %(address)s only.", address=settings.base_url))
+        raise PortalError(msg("This portal is reached at %(address)s only.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound
     view = current_app.view_functions.get(request.endpoint or "")

@@ -12,9 +12,9 @@ from flask import g, has_app_context, request
 from flask_babel import force_locale, get_locale, refresh
 from flask_login import UserMixin, current_user, login_user
 
-from portal.core.actor import SECOND_FACTORS, Act, Factor
-from portal.core.errors import Refused
-from portal.core.i18n.messages import SOURCE, say
+from portal.core.actor import SECOND_FACTORS, Actor, Factor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import SOURCE, msg
 from portal.core.ids import new_id
 from portal.core.permissions import STRONG_ROLES, Role
 
@@ -22,24 +22,24 @@ SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 ID_IN_ENVIRON = "rensho.request_id"
 
 
-class SignInNeeded(Refused):
+class SignInNeeded(PortalError):
     """A form was sent by somebody who is no longer signed in; answered with a page that keeps the input."""
 
     status = 401
     code = "sign-in-needed"
 
     def __init__(self) -> None:
-        super().__init__(say("You are not signed in any more. Nothing was done, and nothing is lost."))
+        super().__init__(msg("You are not signed in any more. Nothing was done, and nothing is lost."))
 
 
-class SecondFactorNeeded(Refused):
+class SecondFactorNeeded(PortalError):
     """A form was sent in a session that was begun with one factor, where two are needed."""
 
     status = 403
     code = "second-factor-needed"
 
     def __init__(self) -> None:
-        super().__init__(say("A second factor is needed for this. Nothing was done, and nothing is lost."))
+        super().__init__(msg("A second factor is needed for this. Nothing was done, and nothing is lost."))
 
 
 @dataclass
@@ -122,10 +122,10 @@ def speaking(tag: str) -> Iterator[None]:
         g.language = before
 
 
-def current_act() -> Act:
+def current_actor() -> Actor:
     """The act of this request: who, for whom, when, from where. For strangers one without any role."""
     who = signed_in() if current_user.is_authenticated else None
-    return Act(
+    return Actor(
         at=datetime.now(UTC),
         person_id=who.person_id if who else None,
         person_name=who.person_name if who else "",

@@ -16,7 +16,7 @@ from flask import Flask, Request, Response
 from flask.sessions import SecureCookieSessionInterface, SessionMixin
 from sqlalchemy.exc import SQLAlchemyError
 
-from portal.core.errors import Refused
+from portal.core.errors import PortalError
 from portal.web.hooks import get_hooks
 
 log = logging.getLogger(__name__)
@@ -54,6 +54,6 @@ def _state_of(token: str) -> str:
     """
     try:
         return get_hooks().get_token_state(token)
-    except (SQLAlchemyError, Refused):
+    except (SQLAlchemyError, PortalError):
         log.exception("the cookie is not written")
         return "unknown"

@@ -16,7 +16,7 @@ from itsdangerous import BadData, URLSafeTimedSerializer
 from werkzeug.exceptions import HTTPException, MethodNotAllowed
 from wtforms import BooleanField, SelectField
 
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.web.context import language
 from portal.web.forms import SEAT_FIELD, field_named
 from portal.web.parameters import local_path
@@ -70,7 +70,7 @@ def _as_shown(name: str, value: str) -> tuple[str, str]:
     if field is None:
         return name, value
     if isinstance(field, BooleanField):
-        value = say("yes").render(language())
+        value = msg("yes").render(language())
     elif isinstance(field, SelectField) and isinstance(field.choices, list):
         value = next(
             (str(one[1]) for one in field.choices if isinstance(one, tuple) and one[0] == value), value

@@ -20,12 +20,12 @@ from wtforms.i18n import messages_path
 from wtforms.validators import ValidationError
 from wtforms.widgets import HiddenInput
 
-from portal.core.actor import Act, FactorKind, Proof, about_of, about_typed
+from portal.core.actor import Actor, FactorKind, StepUpProof, about_typed, step_up_binding
 from portal.core.permissions import Permission
 from portal.web.context import (
     SAFE_METHODS,
     SecondFactorNeeded,
-    current_act,
+    current_actor,
     keep_token,
     language,
     signed_in,
@@ -60,7 +60,7 @@ class _TokenAndSeat(HiddenInput):  # type: ignore[misc]  # wtforms ships no type
         return token + seat_field()
 
 
-def a_year_in_reach(_form: Any, field: Field) -> None:
+def validate_year(_form: Any, field: Field) -> None:
     """A validator: the date lies in the years 1990 to 2100; what lies elsewhere is a slip of the keys."""
     if field.data is not None and not 1990 <= field.data.year <= 2100:
         raise ValidationError(_l("Give a date between the years 1990 and 2100."))
@@ -111,11 +111,11 @@ def field_named(name: str) -> Field | None:
     return next((field for form in g.get("forms", ()) for field in form if field.name == name), None)
 
 
-class ProofForm(Form):
+class StepUpForm(Form):
     """A form for an act that binds: it asks for a proof of identity for this act, on this thing.
 
     It asks in the form itself, so that what was filled in is not lost on a detour. Whoever makes the form
-    says by `binds` what the act is about, in the parts that its use case hands to `about_of`.
+    says by `binds` what the act is about, in the parts that its use case hands to `step_up_binding`.
     """
 
     password = PasswordField(_l("Your password"), render_kw={"autocomplete": "current-password"})
@@ -138,7 +138,7 @@ class ProofForm(Form):
     @property
     def settled(self) -> str:
         """The digest of what stands fast while the form is filled in."""
-        return about_of(*self.parts)
+        return step_up_binding(*self.parts)
 
     @property
     def about(self) -> str:
@@ -150,12 +150,12 @@ class ProofForm(Form):
     @property
     def asks_proof(self) -> bool:
         """Whether a proof for just this has still to be given."""
-        return self._standing(current_act()) is None
+        return self._standing(current_actor()) is None
 
     @property
     def ways(self) -> frozenset[FactorKind]:
         """With which factors the signed-in person can prove it."""
-        return get_hooks().list_step_up_factors(signed_in().token, self.permission, current_act())
+        return get_hooks().list_step_up_factors(signed_in().token, self.permission, current_actor())
 
     @property
     def leads_to_a_factor(self) -> bool:
@@ -170,19 +170,22 @@ class ProofForm(Form):
                 return url_for("identity.oidc_again", provider_id=factor.detail["provider"])
         return None
 
-    def _standing(self, act: Act) -> Proof | None:
+    def _standing(self, act: Actor) -> StepUpProof | None:
         return get_hooks().find_recent_step_up(signed_in().token, self.permission, self.about, act)
 
-    def prove(self) -> Act:
+    def prove(self) -> Actor:
         """The act with its proof: the one given with the form, or before; `Invalid` if it is wrong.
 
         Who has nothing to prove it with sets a factor up first (`SecondFactorNeeded`), whose page keeps all.
         With a proof the session gets another token, and this browser its new cookie. Without one the act
         goes as it is, and the use case refuses it.
         """
-        act = current_act()
-        given = {"password": self.password.data or "", "code": self.code.data or "",
-                 "passkey": self.passkey.data or ""}  # fmt: skip
+        act = current_actor()
+        given = {
+            "password": self.password.data or "",
+            "code": self.code.data or "",
+            "passkey": self.passkey.data or "",
+        }
         if not any(given.values()):
             standing = self._standing(act)
             if standing is None and self.leads_to_a_factor:

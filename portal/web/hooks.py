@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from flask import current_app
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, FactorKind, Proof
+from portal.core.actor import Actor, FactorKind, StepUpProof
 from portal.core.permissions import Permission
 
 if TYPE_CHECKING:
@@ -30,24 +30,24 @@ class Hooks:
 
     # Sessions and step-up authentication
     get_token_state: Callable[[str], str]
-    verify_step_up: Callable[[str, Permission, str, Mapping[str, str], Act], tuple[Proof, str]]
-    find_recent_step_up: Callable[[str, Permission, str, Act], Proof | None]
-    list_step_up_factors: Callable[[str, Permission, Act], frozenset[FactorKind]]
+    verify_step_up: Callable[[str, Permission, str, Mapping[str, str], Actor], tuple[StepUpProof, str]]
+    find_recent_step_up: Callable[[str, Permission, str, Actor], StepUpProof | None]
+    list_step_up_factors: Callable[[str, Permission, Actor], frozenset[FactorKind]]
     needs_second_factor: Callable[[str], bool]
     sso_registry: Registry
 
     # Seats and visibility
     find_seat_names: Callable[[str, str], tuple[bool, Mapping[str, str] | None]]
-    resume_seat: Callable[[Act, str, str], str | None]
-    can_see: Callable[[Act, Mapping[str, Any]], bool]
+    resume_seat: Callable[[Actor, str, str], str | None]
+    can_see: Callable[[Actor, Mapping[str, Any]], bool]
 
     # Settings
-    save_language: Callable[[Act, str], None]
+    save_language: Callable[[Actor, str], None]
     get_default_calendar: Callable[[], str]
     read_retention_period: Callable[[str], timedelta]
 
     # Campaign data owned by a higher layer
-    list_missing_exhibits: Callable[[Session, Act, str], Sequence[Described]]
+    list_missing_exhibits: Callable[[Session, Actor, str], Sequence[Described]]
     describe_seal: Callable[[datetime], SealFacts]
 
 

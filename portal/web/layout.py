@@ -22,7 +22,7 @@ from portal.web import assets
 from portal.web.access import public
 from portal.web.components import styleguide
 from portal.web.components.shortcuts import shortcuts
-from portal.web.context import current_act, language, signed_in
+from portal.web.context import current_actor, language, signed_in
 from portal.web.form_recovery import readable_path
 from portal.web.forms import seat_field
 from portal.web.hooks import get_hooks
@@ -62,7 +62,7 @@ def switch() -> ResponseReturnValue:
     """Show the portal in the chosen language from now on; a signed-in person's choice is kept with them."""
     chosen = request.form.get("language", "")
     if chosen in LANGUAGES and current_user.is_authenticated:
-        get_hooks().save_language(current_act(), chosen)
+        get_hooks().save_language(current_actor(), chosen)
     elif chosen in LANGUAGES:
         session["language"] = chosen
     return redirect(local_path(request.form.get("next")) or url_for("desk.home"), 303)
@@ -140,6 +140,6 @@ def init(app: Flask, settings: Settings) -> None:
         demo=settings.demo,
         is_demo_available=is_demo_available,
         is_inbox_available=is_inbox_available,
-        may=lambda permission: current_act().may(Permission(permission)),
+        may=lambda permission: current_actor().may(Permission(permission)),
     )
     app.jinja_env.globals["portal_name"] = _l("Rensho")

@@ -18,8 +18,8 @@ from sqlalchemy.exc import SQLAlchemyError
 from werkzeug.exceptions import BadHost, HTTPException, MethodNotAllowed
 
 from portal import db
-from portal.core.errors import Busy, Invalid, Refused, TooMany, Unreachable
-from portal.core.i18n.messages import LANGUAGES, SOURCE, Sentence, say
+from portal.core.errors import Busy, PortalError, RateLimitExceeded, Unreachable, ValidationError
+from portal.core.i18n.messages import LANGUAGES, SOURCE, LazyMessage, msg
 from portal.lib.storage.backend import OutOfReach
 from portal.web import security_log
 from portal.web.context import language, request_id
@@ -56,27 +56,27 @@ def safety(*, secure: bool) -> Mapping[str, str]:
     return {**SAFETY, **STAY} if secure else SAFETY
 
 
-_HTTP_SENTENCES: dict[int, Sentence] = {
-    400: say("The request was not understood. Go back and try again."),
-    404: say("There is no such page, or it is not yours to see."),
-    405: say("This page cannot be used like that. Go back and try again."),
-    413: say("The file is too large. Divide it, or leave out what is not needed."),
-    429: say("Too many attempts. Please wait a little."),
-    500: say("Something went wrong on our side, and nothing was changed. Please try again."),
+_HTTP_SENTENCES: dict[int, LazyMessage] = {
+    400: msg("The request was not understood. Go back and try again."),
+    404: msg("There is no such page, or it is not yours to see."),
+    405: msg("This page cannot be used like that. Go back and try again."),
+    413: msg("The file is too large. Divide it, or leave out what is not needed."),
+    429: msg("Too many attempts. Please wait a little."),
+    500: msg("Something went wrong on our side, and nothing was changed. Please try again."),
 }
 
 
-def done(sentence: Sentence, endpoint: str, **values: Any) -> ResponseReturnValue:
+def flash_and_redirect(sentence: LazyMessage, endpoint: str, **values: Any) -> ResponseReturnValue:
     """Redirect (303) to *endpoint* with a message of what was done."""
     flash(sentence.render(language()), "done")
     return redirect(url_for(endpoint, **values), 303)
 
 
 def done_for_now(
-    sentence: Sentence, way_back: str, fields: Mapping[str, str], endpoint: str, **values: Any
+    sentence: LazyMessage, way_back: str, fields: Mapping[str, str], endpoint: str, **values: Any
 ) -> ResponseReturnValue:
-    """As `done`, with a button that undoes it: a form with *fields*, sent to the address *way_back*."""
-    undo = {"label": say("Undo").render(language()), "action": way_back, "fields": dict(fields)}
+    """As `flash_and_redirect`, with a button that undoes it: a form with *fields*, sent to the address *way_back*."""
+    undo = {"label": msg("Undo").render(language()), "action": way_back, "fields": dict(fields)}
     # kept as JSON in the session, from which ui.flashed takes it
     flash({"text": sentence.render(language()), "undo": undo}, "done")  # type: ignore[arg-type]
     return redirect(url_for(endpoint, **values), 303)
@@ -102,7 +102,7 @@ def wants_json() -> bool:
 
 
 def _answer(
-    status: int, code: str, sentence: Sentence, problems: tuple[Any, ...] = ()
+    status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...] = ()
 ) -> ResponseReturnValue:
     if isinstance(request.routing_exception, BadHost):  # no address of a page can be built for it
         return Response(str(sentence), status, mimetype="text/plain")
@@ -112,13 +112,13 @@ def _answer(
         return _bare(_heading(status, code), sentence), status
 
 
-def _heading(status: int, code: str) -> Sentence:
+def _heading(status: int, code: str) -> LazyMessage:
     if code == Unreachable.code or (status == 500 and db.has_committed(request_id())):
-        return say("Not confirmed")
-    return say("Page not found") if status == 404 else say("Not done")
+        return msg("Not confirmed")
+    return msg("Page not found") if status == 404 else msg("Not done")
 
 
-def _told(status: int, code: str, sentence: Sentence, problems: tuple[Any, ...]) -> ResponseReturnValue:
+def _told(status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...]) -> ResponseReturnValue:
     text = sentence.render(language())
     if wants_json():
         # RFC 9457
@@ -131,34 +131,39 @@ def _told(status: int, code: str, sentence: Sentence, problems: tuple[Any, ...])
         response.mimetype = "application/problem+json"
         return response, status
     page = render_template(
-        "error.html", status=status, what=_heading(status, code).render(language()), sentence=text,
-        problems=problems, request_id=request_id(), kept=kept(),
-    )  # fmt: skip
+        "error.html",
+        status=status,
+        what=_heading(status, code).render(language()),
+        sentence=text,
+        problems=problems,
+        request_id=request_id(),
+        kept=kept(),
+    )
     return page, status
 
 
-def refused(error: Refused) -> ResponseReturnValue:
+def refused(error: PortalError) -> ResponseReturnValue:
     """The answer to a refusal: a page, or a problem+json."""
-    problems = error.problems if isinstance(error, Invalid) else ()
+    problems = error.problems if isinstance(error, ValidationError) else ()
     return waiting(_answer(error.status, error.code, error.sentence, problems), error)
 
 
-def _bare(heading: Sentence, sentence: Sentence) -> str:
+def _bare(heading: LazyMessage, sentence: LazyMessage) -> str:
     """A page for which the database is not asked, with what was typed."""
     spoken, form = g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE, kept()
     return current_app.jinja_env.get_template("bare.html").render(
         spoken=spoken,
         heading=heading.render(spoken),
         sentence=sentence.render(spoken),
-        you_typed=say("What you typed").render(spoken),
+        you_typed=msg("What you typed").render(spoken),
         typed=form.typed if form else (),
-        files=say("Files are not kept; choose them again.").render(spoken) if form and form.has_files else "",
+        files=msg("Files are not kept; choose them again.").render(spoken) if form and form.has_files else "",
     )
 
 
-def waiting(answer: ResponseReturnValue, refusal: Refused | None) -> ResponseReturnValue:
+def waiting(answer: ResponseReturnValue, refusal: PortalError | None) -> ResponseReturnValue:
     """*answer*; where *refusal* is one that passes with time, its header says how long to wait."""
-    if not isinstance(refusal, TooMany | Busy):
+    if not isinstance(refusal, RateLimitExceeded | Busy):
         return answer
     response = current_app.make_response(answer)
     if refusal.wait is not None:
@@ -168,7 +173,7 @@ def waiting(answer: ResponseReturnValue, refusal: Refused | None) -> ResponseRet
 
 def _http(error: HTTPException) -> ResponseReturnValue:
     if isinstance(error, CSRFError):
-        sentence = say("This form was open for too long. Go back, load the page again and send it once more.")
+        sentence = msg("This form was open for too long. Go back, load the page again and send it once more.")
         return _answer(400, "form-expired", sentence)
     status = error.code or 500
     if status < 400:
@@ -191,7 +196,7 @@ def _unexpected(error: Exception) -> ResponseReturnValue:
         raise error
     log.error("unexpected error, request %s", request_id(), exc_info=error)
     if db.has_committed(request_id()):
-        said = say("Something went wrong on our side. Look first whether it was done, before you try again.")
+        said = msg("Something went wrong on our side. Look first whether it was done, before you try again.")
         return _answer(500, "unexpected", said)
     return _answer(500, "unexpected", _HTTP_SENTENCES[500])
 
@@ -241,7 +246,7 @@ def _compress(response: Response) -> Response:
 
 def init(app: Flask) -> None:
     """Register the mapping of errors and the headers on *app*."""
-    app.register_error_handler(Refused, refused)
+    app.register_error_handler(PortalError, refused)
     app.register_error_handler(OutOfReach, _out_of_reach)
     app.register_error_handler(HTTPException, _http)
     app.register_error_handler(Exception, _unexpected)

@@ -184,7 +184,7 @@ def _holds(one: Answer, day: str) -> bool:
 # --- what one of them gets to see -----------------------------------------------------------------
 
 
-class Own(StrEnum):
+class MemberClaimStatus(StrEnum):
     """How a work stands for one member that lists it."""
 
     asked = "asked"
@@ -196,7 +196,7 @@ class Own(StrEnum):
     others = "others"
 
 
-def seen_by(member_id: str, answers: Mapping[str, Answer | None], finding: Finding) -> Own:
+def seen_by(member_id: str, answers: Mapping[str, Answer | None], finding: Finding) -> MemberClaimStatus:
     """What a member is told: how its title stands.
 
     It is never told who else lists the title, how many, or what they said. That the shares are too much is
@@ -204,13 +204,17 @@ def seen_by(member_id: str, answers: Mapping[str, Answer | None], finding: Findi
     """
     answer = answers[member_id]
     if answer is not None and not answer.ours:
-        return Own.given_up
+        return MemberClaimStatus.given_up
     if finding.settled:
-        return Own(finding.state.value) if member_id in finding.owners else Own.others
+        return (
+            MemberClaimStatus(finding.state.value)
+            if member_id in finding.owners
+            else MemberClaimStatus.others
+        )
     if answer is None:
-        return Own.asked
+        return MemberClaimStatus.asked
     if finding.state is State.excess:
         said = [one for one in answers.values() if one is not None]
         if too_much(said, answer):
-            return Own.excess
-    return Own.waits
+            return MemberClaimStatus.excess
+    return MemberClaimStatus.waits

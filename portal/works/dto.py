@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import Sentence
-from portal.works.claim_rules import Answer, Finding, Own
+from portal.core.i18n.messages import LazyMessage
+from portal.works.claim_rules import Answer, Finding, MemberClaimStatus
 from portal.works.fields.columns import Column, ColumnMapping
 from portal.works.fields.work import Listing, WorkRow
-from portal.works.formats.spreadsheet import How, RowProblem
+from portal.works.formats.spreadsheet import ReadOptions, RowProblem
 from portal.works.models import ListState
 
 
@@ -60,7 +60,7 @@ class Preview:
     problems: tuple[RowProblem, ...]
     problem_count: int
     mapping: ColumnMapping
-    how: How
+    how: ReadOptions
     sheets: tuple[str, ...]
     top: tuple[tuple[str, ...], ...]
     repeated: tuple[tuple[int, int], ...]
@@ -80,7 +80,7 @@ class ToMend:
     number: int
     line: int
     cells: Mapping[Column, str]
-    problems: tuple[tuple[Column | None, Sentence], ...]
+    problems: tuple[tuple[Column | None, LazyMessage], ...]
     target: NumberedRow | None = None
 
 
@@ -170,13 +170,13 @@ class OwnClaim:
     key: str
     row: WorkRow
     answer: Answer | None
-    stands: Own
+    stands: MemberClaimStatus
     ruled: bool
 
     @property
     def asked(self) -> bool:
         """Whether something is asked of the member."""
-        return self.stands in {Own.asked, Own.excess}
+        return self.stands in {MemberClaimStatus.asked, MemberClaimStatus.excess}
 
 
 @dataclass(frozen=True)

@@ -14,16 +14,16 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.dto import original_language
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
+from portal.tasks.service import File, Files, NextLink, Progress, Step, TaskResult, Unit, Work
 from portal.works import models
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.formats import spreadsheet, tdmrep
 from portal.works.lists import service as lists
 from portal.works.repository import columns_of, json_rows
@@ -37,7 +37,7 @@ class Format:
     """A kind of file: its name for people, what it is for, and how it is sent."""
 
     name: str
-    use: Sentence
+    use: LazyMessage
     ending: str
     mimetype: str
 
@@ -45,25 +45,25 @@ class Format:
 FORMATS: Final[Mapping[str, Format]] = {
     "xlsx": Format(
         "XLSX",
-        say("For Excel and other spreadsheets. You can change it there and upload it again."),
+        msg("For Excel and other spreadsheets. You can change it there and upload it again."),
         ".xlsx",
         "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
     ),
     "csv": Format(
         "CSV",
-        say("For spreadsheets and other programs. You can change it there and upload it again."),
+        msg("For spreadsheets and other programs. You can change it there and upload it again."),
         ".csv",
         "text/csv",
     ),
     "json": Format(
         "JSON",
-        say("For your own programs, with all fields and a digest of the works."),
+        msg("For your own programs, with all fields and a digest of the works."),
         ".json",
         "application/json",
     ),
     "tdmrep": Format(
         "TDMRep",
-        say(
+        msg(
             "For your web servers: it tells programs that text and data mining is reserved, and whom to ask."
         ),
         "-tdmrep.zip",
@@ -90,7 +90,7 @@ class Offered:
 class Content:
     """What a file is written from: the works, and who lists them."""
 
-    rows: Works
+    rows: WorkColumns
     holder: tdmrep.Holder
 
 
@@ -98,7 +98,7 @@ class Content:
 
 
 def offered(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str | None
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
 ) -> Offered:
     """How many works the files would have. Raises `NotFound` for another's list."""
     here: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
@@ -121,7 +121,7 @@ def offered(
 
 
 def content(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
 ) -> Content:
     """What a file of this kind is written from, read with the rights of *act*."""
     require_format(kind)
@@ -154,7 +154,7 @@ def written(given: Content, kind: str, language: str, told: spreadsheet.Told = s
     return write(given.rows, language, told)
 
 
-def write_json(rows: Works) -> bytes:
+def write_json(rows: WorkColumns) -> bytes:
     """The works as JSON, UTF-8: ``{"format": "rensho/works/1", "count": …, "digest": …, "rows": […]}``.
 
     Each row is `WorkRow.as_json`. The digest is ``sha256:`` and the SHA-256 of the RFC 8785 form of an
@@ -172,7 +172,7 @@ def _write_reservations(given: Content, language: str) -> bytes:
     addresses = [url for url, is_so in zip(fields["url"], fields["reserved"], strict=True) if is_so and url]
     if not tdmrep.sites(addresses):
         raise Conflict(
-            say("No work of this list has both a web address and a reservation of text and data mining.")
+            msg("No work of this list has both a web address and a reservation of text and data mining.")
         )
     return tdmrep.archive(addresses, given.holder, language)
 
@@ -187,13 +187,15 @@ def file_name(submission_id: str | None, kind: str) -> str:
 
 
 def ask_export(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
 ) -> str:
     """Have the member's draft, or a submission of it, written as a file of this kind; the errand's id."""
     require_format(kind)
     here: dict[str, Any] = {
-        "campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id,
-    }  # fmt: skip
+        "campaign_id": campaign_id,
+        "member_id": member_id,
+        "submission_id": submission_id,
+    }
     offered(session, act, **here)  # raises where it is not theirs to have
     back = f"/campaigns/{campaign_id}/works"
     if submission_id is not None:
@@ -203,17 +205,17 @@ def ask_export(
         act,
         kind=EXPORT,
         key=f"{EXPORT}:{submission_id or f'{campaign_id}:{member_id}'}:{kind}:{act.language}",
-        title=say("Works list as a file (%(kind)s)", kind=FORMATS[kind].name),
-        steps=(Step(say("Fetch the works"), 1), Step(say("Write the file"), 3, Unit.rows)),
+        title=msg("Works list as a file (%(kind)s)", kind=FORMATS[kind].name),
+        steps=(Step(msg("Fetch the works"), 1), Step(msg("Write the file"), 3, Unit.rows)),
         payload={**here, "kind": kind},
-        onward=Onward(back, say("Back to the works")),
+        onward=NextLink(back, msg("Back to the works")),
     )
 
 
 def exporter(files: Files) -> Work:
     """Writes the file as whoever asked may have it at that time."""
 
-    def export(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def export(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
         given = db.read(content, act, **payload)
         progress.step(1)
@@ -222,7 +224,7 @@ def exporter(files: Files) -> Work:
         progress(count, count)
         name = file_name(payload["submission_id"], kind)
         file = File(files.put(data), name, FORMATS[kind].mimetype, len(data))
-        said = say_n("The file has %(n)s work.", "The file has %(n)s works.", count)
-        return Ending(lambda _session, _act: said, file)
+        said = msg_plural("The file has %(n)s work.", "The file has %(n)s works.", count)
+        return TaskResult(lambda _session, _act: said, file)
 
     return export

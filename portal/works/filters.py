@@ -7,52 +7,52 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from portal.core import normalization
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.members.names import OrderRule, ordered
-from portal.web.components.tables import Choice, Column, Slice, Spec, Wanted, arranged
+from portal.web.components.tables import Choice, Column, Slice, Spec, TableQuery, arranged
 from portal.works.dto import SubmissionView
 from portal.works.fields.work import KIND_WORDS
 from portal.works.models import ListState
 
-STATE_WORDS: Final[Mapping[ListState, tuple[Sentence, str]]] = {
-    ListState.draft: (say("Draft"), "plain"),
-    ListState.submitted: (say("Submitted"), "info"),
-    ListState.accepted: (say("Accepted"), "good"),
-    ListState.returned: (say("Returned"), "bad"),
+STATE_WORDS: Final[Mapping[ListState, tuple[LazyMessage, str]]] = {
+    ListState.draft: (msg("Draft"), "plain"),
+    ListState.submitted: (msg("Submitted"), "info"),
+    ListState.accepted: (msg("Accepted"), "good"),
+    ListState.returned: (msg("Returned"), "bad"),
 }
 _FAR: Final = {state: number for number, state in enumerate(ListState)}
 
 WORKS: Final = Spec(
     columns=(
-        Column("number", say("No."), numeric=True),
-        Column("title", say("Title of the work")),
-        Column("kind", say("Kind")),
-        Column("year", say("Year"), numeric=True, falls=True),
-        Column("identifiers", say("Identifiers"), sorts=False),
-        Column("consent", say("May be listed"), sorts=False),
+        Column("number", msg("No."), numeric=True),
+        Column("title", msg("Title of the work")),
+        Column("kind", msg("Kind")),
+        Column("year", msg("Year"), numeric=True, falls=True),
+        Column("identifiers", msg("Identifiers"), sorts=False),
+        Column("consent", msg("May be listed"), sorts=False),
     ),
     sort="number",
-    choices=(Choice("kind", say("Kind"), tuple((kind.value, word) for kind, word in KIND_WORDS.items())),),
-    text=say("Search titles, readings and codes"),
+    choices=(Choice("kind", msg("Kind"), tuple((kind.value, word) for kind, word in KIND_WORDS.items())),),
+    text=msg("Search titles, readings and codes"),
 )
 REMARKED: Final = replace(
-    WORKS, choices=(*WORKS.choices, Choice("remarks", say("Remarks"), (("with", say("With remarks")),)))
+    WORKS, choices=(*WORKS.choices, Choice("remarks", msg("Remarks"), (("with", msg("With remarks")),)))
 )
 """The same where some of the works have remarks."""
 LISTS: Final = Spec(
     columns=(
-        Column("name", say("Member")),
-        Column("state", say("State")),
-        Column("works", say("Works"), numeric=True, falls=True),
-        Column("submitted", say("Submitted at"), falls=True),
+        Column("name", msg("Member")),
+        Column("state", msg("State")),
+        Column("works", msg("Works"), numeric=True, falls=True),
+        Column("submitted", msg("Submitted at"), falls=True),
     ),
     sort="name",
     choices=(
         Choice(
             "state",
-            say("State"),
+            msg("State"),
             (
-                ("none", say("Nothing submitted")),
+                ("none", msg("Nothing submitted")),
                 *(
                     (state.value, word)
                     for state, (word, _tone) in STATE_WORDS.items()
@@ -61,7 +61,7 @@ LISTS: Final = Spec(
             ),
         ),
     ),
-    text=say("Search names and readings"),
+    text=msg("Search names and readings"),
 )
 
 
@@ -82,15 +82,18 @@ class MemberList:
         return self.submission.state.value if self.submission else "none"
 
 
-def asked(wanted: Wanted) -> dict[str, Any]:
+def asked(wanted: TableQuery) -> dict[str, Any]:
     """What the queries of works take."""
     return {
-        "search": wanted.text, "kind": wanted.of("kind"), "sort": wanted.sort,
-        "descending": wanted.descending, "page": wanted.page,
-    }  # fmt: skip
+        "search": wanted.text,
+        "kind": wanted.of("kind"),
+        "sort": wanted.sort,
+        "descending": wanted.descending,
+        "page": wanted.page,
+    }
 
 
-def shown(wanted: Wanted, lists: Sequence[MemberList], language: str) -> Slice[MemberList]:
+def shown(wanted: TableQuery, lists: Sequence[MemberList], language: str) -> Slice[MemberList]:
     """The page of members' lists that is asked for; names as a reader of *language* expects."""
     words = normalization.asked(wanted.text) or ((),)
     found = [

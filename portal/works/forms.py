@@ -241,7 +241,7 @@ class ClaimForm(Form):
 def _understood(rule: Callable[[str], Any], field: StringField) -> None:
     try:
         rule(field.data or "")
-    except cell_parsers.Wrong as error:
+    except cell_parsers.CellError as error:
         raise ValidationError(error.sentence.render(language())) from error
 
 

@@ -18,10 +18,10 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.member_merge import named
-from portal.core.actor import Act
-from portal.core.i18n.messages import Sentence, say, say_n
-from portal.members.merge_plan import Moving
-from portal.works.fields.validation import Works, with_consent
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.members.merge_plan import MergePlan
+from portal.works.fields.validation import WorkColumns, with_consent
 from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import undo
 from portal.works.lists.service import count_rows, count_to_mend, draft, find_list, last_number
@@ -29,30 +29,30 @@ from portal.works.matching.diff import differ
 from portal.works.matching.keys import OFTEN, keys_each
 from portal.works.models import (
     Doubles,
+    InvalidRow,
     ListState,
     StagedWork,
     Submission,
     Upload,
     Work,
     WorksList,
-    WorkToMend,
 )
 from portal.works.repository import put
 
 
-def moving(session: Session, act: Act, *, twin_id: str, kept_id: str) -> Moving:
+def moving(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> MergePlan:
     """What becomes of the entry's works lists."""
-    refusals: list[Sentence] = []
-    moves: list[Sentence] = []
+    refusals: list[LazyMessage] = []
+    moves: list[LazyMessage] = []
     for row in _lists(session, twin_id):
         title = named(campaigns.get(session, act, row.campaign_id).title)
         own = find_list(session, row.campaign_id, kept_id)
         new = count_rows(session, row.id) if own is None else len(_new_rows(session, row, own))
         if own is not None and count_rows(session, own.id) + new > MAX_ROWS:
-            refusals.append(say("A list can have %(most)s rows at most.", most=MAX_ROWS))
+            refusals.append(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
         if new:
             moves.append(
-                say_n(
+                msg_plural(
                     "%(n)s work for the campaign “%(title)s”; the list has to be submitted once more",
                     "%(n)s works for the campaign “%(title)s”; the list has to be submitted once more",
                     new,
@@ -61,7 +61,7 @@ def moving(session: Session, act: Act, *, twin_id: str, kept_id: str) -> Moving:
             )
         if waiting := count_to_mend(session, row.id):
             moves.append(
-                say_n(
+                msg_plural(
                     "%(n)s row to mend for the campaign “%(title)s”; the list has to be submitted once more",
                     "%(n)s rows to mend for the campaign “%(title)s”; the list has to be submitted once more",
                     waiting,
@@ -72,12 +72,14 @@ def moving(session: Session, act: Act, *, twin_id: str, kept_id: str) -> Moving:
         sa.select(sa.func.count()).select_from(Submission).where(Submission.member_id == twin_id)
     )
     stays = (
-        (say_n("%(n)s works list as submitted", "%(n)s works lists as submitted", count),) if count else ()
+        (msg_plural("%(n)s works list as submitted", "%(n)s works lists as submitted", count),)
+        if count
+        else ()
     )
-    return Moving(tuple(refusals), tuple(moves), stays)
+    return MergePlan(tuple(refusals), tuple(moves), stays)
 
 
-def move_member(session: Session, act: Act, *, twin_id: str, kept_id: str) -> None:
+def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Hand the lists over, or what the other entry's list lacks (for `portal.dashboard.member_merge`)."""
     for found in _lists(session, twin_id):
         row, own = db.lock(session, WorksList, found.id), find_list(session, found.campaign_id, kept_id)
@@ -100,15 +102,15 @@ def move_member(session: Session, act: Act, *, twin_id: str, kept_id: str) -> No
 
 def _keep_to_mend(session: Session, row: WorksList, own: WorksList) -> None:
     """What waits to be mended in one list waits in the other from now on."""
-    last = session.scalar(sa.select(sa.func.max(WorkToMend.number)).where(WorkToMend.list_id == own.id)) or 0
+    last = session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == own.id)) or 0
     session.execute(
-        sa.update(WorkToMend)
-        .where(WorkToMend.list_id == row.id)
-        .values(list_id=own.id, number=WorkToMend.number + last)
+        sa.update(InvalidRow)
+        .where(InvalidRow.list_id == row.id)
+        .values(list_id=own.id, number=InvalidRow.number + last)
     )
 
 
-def _new_rows(session: Session, row: WorksList, own: WorksList) -> Works:
+def _new_rows(session: Session, row: WorksList, own: WorksList) -> WorkColumns:
     """The works of a list that the other does not have.
 
     Their consent is spelled out where the two lists differ in what they say for all their rows.
@@ -118,7 +120,7 @@ def _new_rows(session: Session, row: WorksList, own: WorksList) -> Works:
     return new if row.consent is own.consent else with_consent(new, row.consent)
 
 
-def _lacking(own: Works, given: Works) -> list[bool]:
+def _lacking(own: WorkColumns, given: WorkColumns) -> list[bool]:
     """Which works of *given* are not among *own*, each of which is one of them at most.
 
     In doubt a work is new: one that stands twice is found and taken out, one that is lost is not missed.
@@ -141,12 +143,12 @@ def _lacking(own: Works, given: Works) -> list[bool]:
     return [place is None for place in found]
 
 
-def _spelled(works: Works) -> Iterator[tuple[Any, ...]]:
+def _spelled(works: WorkColumns) -> Iterator[tuple[Any, ...]]:
     """All that each work says."""
     return zip(*works.fields.values(), strict=True)
 
 
-def _naming(works: Works) -> list[list[str]]:
+def _naming(works: WorkColumns) -> list[list[str]]:
     """The keys by which each work can be met; not those that stand at too many of the list to name one."""
     each = keys_each(works)
     count = Counter(chain.from_iterable(each))
@@ -155,7 +157,7 @@ def _naming(works: Works) -> list[list[str]]:
     ]
 
 
-def _reopen(session: Session, act: Act, row: WorksList, rows: int) -> None:
+def _reopen(session: Session, act: Actor, row: WorksList, rows: int) -> None:
     row.state, row.reason = ListState.draft, None
     row.version += 1
     row.changed_at = act.at

@@ -147,7 +147,7 @@ class StagedWork(_Work, Base):
     )
 
 
-class WorkToMend(Base):
+class InvalidRow(Base):
     """A row of a file with something wrong, which waits to be mended: its texts as they stood there."""
 
     __tablename__ = "works_to_mend"

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.works.fields.validation import Works
+from portal.core.actor import Actor
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
 from portal.works.matching.diff import changed_fields, paired
 from portal.works.models import Submission, SubmittedWork, Work, WorkRemark, WorksList
@@ -78,7 +78,7 @@ def _followed(one: WorkRemark, was: WorkRow, now: tuple[int, WorkRow] | None) ->
 # --- kept with the list ---------------------------------------------------------------------------
 
 
-def send(session: Session, act: Act, row: WorksList, submission: Submission) -> int:
+def send(session: Session, act: Actor, row: WorksList, submission: Submission) -> int:
     """The list goes back to its member, with all remarks at its works; how many they are.
 
     From the submission to this moment the draft cannot change: its rows are the submission's, in order.
@@ -145,8 +145,8 @@ def _found(
     if lost:
         titles, codes = {was.title for _n, was in lost}, {was.code for _n, was in lost if was.code}
         there = _draft(session, row, Work.title.in_(titles) | Work.code.in_(codes))
-        numbers, works = [number for number, _now in there], Works.of(now for _number, now in there)
-        targets = paired(works, numbers, Works.of(was for _n, was in lost)).targets
+        numbers, works = [number for number, _now in there], WorkColumns.of(now for _number, now in there)
+        targets = paired(works, numbers, WorkColumns.of(was for _n, was in lost)).targets
         now = dict(there)
         found |= {
             number: (target, now[target])

@@ -14,7 +14,7 @@ from portal import db
 from portal.core import normalization
 from portal.core.gc_pause import no_search_for_cycles
 from portal.works.fields.identifiers import Identifier
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import (
     DETAILS,
     Kind,
@@ -40,7 +40,7 @@ COLUMNS: Final = (
 """The columns that a work has in a draft, put aside, and in a submission alike."""
 
 
-def search_texts(works: Works) -> list[str]:
+def search_texts(works: WorkColumns) -> list[str]:
     """What each work is found by."""
     found = works.fields
     numbers = [" ".join(one.value for one in of_work) for of_work in found["identifiers"]]
@@ -52,11 +52,11 @@ def sort_key(text: str) -> bytes:
     return text[:24].encode()
 
 
-def _others(works: Works) -> list[str]:
+def _others(works: WorkColumns) -> list[str]:
     return [" ".join(one.text for one in titles) for titles in works.fields["other_titles"]]
 
 
-def columns_of(works: Works) -> dict[str, Sequence[Any]]:
+def columns_of(works: WorkColumns) -> dict[str, Sequence[Any]]:
     """The works as the values of `COLUMNS`, ready for the driver: JSON is text."""
     found = works.fields
     return {
@@ -71,7 +71,7 @@ def columns_of(works: Works) -> dict[str, Sequence[Any]]:
     }
 
 
-def _details(works: Works) -> Sequence[str]:
+def _details(works: WorkColumns) -> Sequence[str]:
     some = [works.fields[name] for name in DETAILS]
     if not any(one not in {None, "", ()} for column in some for one in set(column)):
         return ["{}"] * len(works)
@@ -104,7 +104,7 @@ def put(
     session: Session,
     table: sa.FromClause,
     whose: Mapping[str, str],
-    works: Works,
+    works: WorkColumns,
     *,
     first: int = 1,
     more: Mapping[str, Sequence[Any]] | None = None,
@@ -148,16 +148,16 @@ def raw(table: Any) -> list[sa.ColumnElement[Any]]:
     ]
 
 
-def works_of(rows: Iterable[Sequence[Any]]) -> Works:
+def works_of(rows: Iterable[Sequence[Any]]) -> WorkColumns:
     """The works of rows of `raw` columns."""
     columns = dict(zip(COLUMNS, zip(*rows, strict=True), strict=False))
     if not columns:
-        return Works.of(())
+        return WorkColumns.of(())
     nothing = {name: getattr(WorkRow(""), name) for name in DETAILS}
     details = [
         nothing if text == "{}" else nothing | details_of(json.loads(text)) for text in columns["details"]
     ]
-    return Works(
+    return WorkColumns(
         {
             **{name: columns[name] for name in TEXTS},
             "kind": _each(columns["kind"], Kind),
@@ -190,9 +190,14 @@ def json_rows(columns: Mapping[str, Sequence[Any]]) -> Iterable[str]:
     order = ("code", "published", "reading", "romanised", "title", "title_en", "title_ja", "url", "kind")
     for code, published, reading, romanised, title, title_en, title_ja, url, kind, *rest in zip(
         *(quoted[name] for name in order),
-        columns["co_owners"], consents, details, columns["identifiers"], territories, years,
+        columns["co_owners"],
+        consents,
+        details,
+        columns["identifiers"],
+        territories,
+        years,
         strict=True,
-    ):  # fmt: skip
+    ):
         co_owners, consent, detail, identifiers, territory, year = rest
         yield (
             f'{{"co_owners":{co_owners},"code":{code},"consent":{consent},{detail}"identifiers":{identifiers},'

@@ -157,4 +157,4 @@ __all__ = [
     "waiting_to_be_mended",
     "what_would_be_submitted",
     "works_list",
-]  # fmt: skip
+]

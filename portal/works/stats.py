@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.works.claims.service import standing
@@ -38,7 +38,7 @@ class WorksFigures:
         return sum(sum(years.values()) for years in self.kinds.values())
 
 
-@db.once
+@db.cached_query
 def of_campaign(session: Session, campaign_id: str) -> WorksFigures:
     """The works of the latest submissions of those who take part. Access is the caller's."""
     return of_submissions(session, list(standing(session, campaign_id).values()))
@@ -49,16 +49,16 @@ def of_submissions(session: Session, ids: Sequence[str]) -> WorksFigures:
     return _counted(_rows(session, SubmittedWork, SubmittedWork.submission_id.in_(ids)) if ids else ())
 
 
-def of_member(session: Session, act: Act, *, campaign_id: str, member_id: str) -> WorksFigures:
+def of_member(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorksFigures:
     """The works of the member's own draft. Raises `NotFound` for everybody else, staff too."""
-    require(act, Permission.works_read, member_id=member_id)
+    require_permission(act, Permission.works_read, member_id=member_id)
     if act.member_id is None and act.person_id is not None:
         raise NotFound
     campaigns.participation(session, campaign_id, member_id)
     return _of_draft(session, campaign_id, member_id)
 
 
-@db.once
+@db.cached_query
 def _of_draft(session: Session, campaign_id: str, member_id: str) -> WorksFigures:
     own = sa.select(WorksList.id).where(
         WorksList.campaign_id == campaign_id, WorksList.member_id == member_id

@@ -14,14 +14,14 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.errors import Refused
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
+from portal.tasks.service import File, Files, NextLink, Progress, Step, TaskResult, Unit, Work
 from portal.works.dto import SubmissionView
 from portal.works.formats import error_report, spreadsheet
 from portal.works.formats.spreadsheet import Wanted
@@ -36,10 +36,10 @@ REMARKS: Final = "works.remarks"
 SUBMIT: Final = "works.submit"
 
 _READING: Final = (
-    Step(say("Read the file"), 3),
-    Step(say("Check every row"), 8, Unit.rows),
-    Step(say("Compare them with your list and each other"), 3, Unit.rows),
-    Step(say("Keep the rows for the preview"), 5, Unit.rows),
+    Step(msg("Read the file"), 3),
+    Step(msg("Check every row"), 8, Unit.rows),
+    Step(msg("Compare them with your list and each other"), 3, Unit.rows),
+    Step(msg("Keep the rows for the preview"), 5, Unit.rows),
 )
 
 
@@ -48,7 +48,7 @@ _READING: Final = (
 
 def ask_read(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -57,7 +57,7 @@ def ask_read(
     wanted: Wanted | None = None,
 ) -> str:
     """Have the passing file *given* (its digest) read, as *wanted*; the errand's id. Leads to the preview."""
-    require(act, Permission.works_upload, member_id=member_id)
+    require_permission(act, Permission.works_upload, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
     how = (wanted or Wanted()).as_json()
     return tasks.ask(
@@ -65,21 +65,24 @@ def ask_read(
         act,
         kind=READ,
         key=f"{READ}:{campaign_id}:{member_id}:{given}:{digest_of(how)}",
-        title=say("Read “%(name)s”", name=file_name),
+        title=msg("Read “%(name)s”", name=file_name),
         steps=_READING,
         payload={
-            "campaign_id": campaign_id, "member_id": member_id, "file_name": file_name, "file": given,
+            "campaign_id": campaign_id,
+            "member_id": member_id,
+            "file_name": file_name,
+            "file": given,
             "wanted": how,
         },
-        onward=Onward(f"/campaigns/{campaign_id}/works/preview", say("Look at the preview")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
         given=given,
-    )  # fmt: skip
+    )
 
 
 def reader(files: Files) -> Work:
     """Reads a file whole, and puts its rows aside bit by bit; the last step makes them a preview."""
 
-    def read(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def read(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         # New each time: a worker taken for dead may still put rows aside. What is left over is swept.
         upload_id = new_id()
         here = {"campaign_id": payload["campaign_id"], "member_id": payload["member_id"]}
@@ -88,24 +91,30 @@ def reader(files: Files) -> Work:
         try:
             wanted = spreadsheet.wanted_from(payload["wanted"], known)
             result, compared = _read(act, here, data, wanted, upload_id, progress)
-        except (Refused, tasks.Stopped):
+        except (PortalError, tasks.Stopped):
             db.run(uploads.unstage, act, upload_id=upload_id)
             raise
 
-        def last(session: Session, act: Act) -> Sentence:
+        def last(session: Session, act: Actor) -> LazyMessage:
             kept = uploads.keep_upload(
-                session, act, **here, file_name=payload["file_name"], data=data, result=result,
-                compared=compared, staged=upload_id,
-            )  # fmt: skip
+                session,
+                act,
+                **here,
+                file_name=payload["file_name"],
+                data=data,
+                result=result,
+                compared=compared,
+                staged=upload_id,
+            )
             return _what_was_read(kept.rows, kept.left_out)
 
-        return Ending(last)
+        return TaskResult(last)
 
     return read
 
 
 def _read(
-    act: Act, here: Mapping[str, str], data: bytes, wanted: Wanted, upload_id: str, progress: Progress
+    act: Actor, here: Mapping[str, str], data: bytes, wanted: Wanted, upload_id: str, progress: Progress
 ) -> tuple[spreadsheet.ReadResult, uploads.Compared]:
     def checked(done: int, total: int) -> None:
         if done == 0:
@@ -124,37 +133,41 @@ def _read(
     for first in range(0, count, uploads.BATCH):
         progress(first, count)
         db.run(
-            uploads.stage, act, upload_id=upload_id, pairs=compared.pairs, first=first,
+            uploads.stage,
+            act,
+            upload_id=upload_id,
+            pairs=compared.pairs,
+            first=first,
             last=min(first + uploads.BATCH, count),
-        )  # fmt: skip
+        )
     progress(count, count)
     return result, compared
 
 
-def _with_place(error: spreadsheet.ReadError) -> Refused:
+def _with_place(error: spreadsheet.ReadError) -> PortalError:
     """The refusal with its place in the sentence: here is no form that could show it beside."""
     if not error.line:
         return error
-    said = say("%(what)s (line %(line)s)", what=error.sentence, line=error.line)
+    said = msg("%(what)s (line %(line)s)", what=error.sentence, line=error.line)
     return spreadsheet.ReadError(said, line=error.line, column=error.column)
 
 
-def _what_was_read(rows: int, left_out: int) -> Sentence:
-    read = say_n(
+def _what_was_read(rows: int, left_out: int) -> LazyMessage:
+    read = msg_plural(
         "%(n)s work was read. Look at the preview, and confirm it.",
         "%(n)s works were read. Look at the preview, and confirm it.",
         rows,
     )
     if not left_out:
         return read
-    left = say_n("%(n)s row is not understood.", "%(n)s rows are not understood.", left_out)
-    return say("%(first)s %(second)s", first=read, second=left)
+    left = msg_plural("%(n)s row is not understood.", "%(n)s rows are not understood.", left_out)
+    return msg("%(first)s %(second)s", first=read, second=left)
 
 
 # --- the same file with what is wrong in it -------------------------------------------------------
 
 
-def ask_remarks(session: Session, act: Act, *, campaign_id: str, member_id: str) -> str:
+def ask_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
     """Have the waiting file written with a column of remarks; the errand's id."""
     found = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id, most=0).upload
     return tasks.ask(
@@ -162,17 +175,17 @@ def ask_remarks(session: Session, act: Act, *, campaign_id: str, member_id: str)
         act,
         kind=REMARKS,
         key=f"{REMARKS}:{found.id}:{act.language}",
-        title=say("“%(name)s” with a column that says what is wrong", name=found.file_name),
-        steps=(Step(say("Write the file")),),
+        title=msg("“%(name)s” with a column that says what is wrong", name=found.file_name),
+        steps=(Step(msg("Write the file")),),
         payload={"campaign_id": campaign_id, "member_id": member_id},
-        onward=Onward(f"/campaigns/{campaign_id}/works/preview", say("Look at the preview")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
     )
 
 
 def remarker(files: Files) -> Work:
     """Writes the file that waits now."""
 
-    def remark(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def remark(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
         found = db.read(uploads.preview, act, **payload)
         _upload, data = db.read(uploads.file_of, act, **payload)
@@ -180,8 +193,8 @@ def remarker(files: Files) -> Work:
             data = files.get(found.upload.file_digest)
         made = error_report.write(data, found.how, found.mapping.row, found.problems, act.language)
         file = File(files.put(made.data), made.named(found.upload.file_name), made.mimetype, len(made.data))
-        said = say_n("The file has %(n)s remark.", "The file has %(n)s remarks.", found.problem_count)
-        return Ending(lambda _session, _act: said, file)
+        said = msg_plural("The file has %(n)s remark.", "The file has %(n)s remarks.", found.problem_count)
+        return TaskResult(lambda _session, _act: said, file)
 
     return remark
 
@@ -190,13 +203,13 @@ def remarker(files: Files) -> Work:
 
 
 def ask_confirm(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, shown: str, add: bool
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool
 ) -> str | None:
     """Have a large upload put into the list; the errand's id, or None where it is small (nothing is asked).
 
     *shown* and *add* as in `uploads.confirm_upload`, which looks again.
     """
-    require(act, Permission.works_upload, member_id=member_id)
+    require_permission(act, Permission.works_upload, member_id=member_id)
     found = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
     if found.rows <= spreadsheet.SMALL_ROWS:
         return None
@@ -205,75 +218,79 @@ def ask_confirm(
         act,
         kind=CONFIRM,
         key=f"{CONFIRM}:{campaign_id}:{member_id}:{shown}:{add}",
-        title=say("Put the works of “%(name)s” into your list", name=found.file_name),
-        steps=(Step(say("Put the works into your list")),),
+        title=msg("Put the works of “%(name)s” into your list", name=found.file_name),
+        steps=(Step(msg("Put the works into your list")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add},
-        onward=Onward(f"/campaigns/{campaign_id}/works", say("To your works")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works", msg("To your works")),
     )
 
 
-def confirm(_act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+def confirm(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
     """All in the last step: the rows are in the database already."""
     progress.step(0)
 
-    def last(session: Session, act: Act) -> Sentence:
+    def last(session: Session, act: Actor) -> LazyMessage:
         number = uploads.confirm_upload(
-            session, act, campaign_id=payload["campaign_id"], member_id=payload["member_id"],
-            shown=payload["shown"], add=payload["add"],
-        )  # fmt: skip
+            session,
+            act,
+            campaign_id=payload["campaign_id"],
+            member_id=payload["member_id"],
+            shown=payload["shown"],
+            add=payload["add"],
+        )
         if payload["add"]:
-            return say_n(
+            return msg_plural(
                 "%(n)s work is new or says something else now.",
                 "%(n)s works are new or say something else now.",
                 number,
             )
-        return say_n("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
+        return msg_plural("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
 
-    return Ending(last)
+    return TaskResult(last)
 
 
 # --- works that may stand twice -------------------------------------------------------------------
 
 
-def ask_look(session: Session, act: Act, *, campaign_id: str, member_id: str) -> str:
+def ask_look(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
     """Have the member's long list looked through for works that stand twice; the errand's id."""
-    require(act, Permission.works_edit, member_id=member_id)
+    require_permission(act, Permission.works_edit, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
     return tasks.ask(
         session,
         act,
         kind=LOOK,
         key=f"{LOOK}:{campaign_id}:{member_id}",
-        title=say("Look for works that may stand twice"),
-        steps=(Step(say("Compare the works with each other")),),
+        title=msg("Look for works that may stand twice"),
+        steps=(Step(msg("Compare the works with each other")),),
         payload={"campaign_id": campaign_id, "member_id": member_id},
-        onward=Onward(f"/campaigns/{campaign_id}/works/doubles", say("See what was found")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works/doubles", msg("See what was found")),
     )
 
 
-def look(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+def look(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
     """Looks a list through; the last step keeps what was found."""
     progress.step(0)
     found = db.read(duplicates.look_through, act, **payload)
 
-    def last(session: Session, _act: Act) -> Sentence:
+    def last(session: Session, _act: Actor) -> LazyMessage:
         duplicates.keep_found(session, found)
-        return say_n("%(n)s pair was found.", "%(n)s pairs were found.", len(found.pairs))
+        return msg_plural("%(n)s pair was found.", "%(n)s pairs were found.", len(found.pairs))
 
-    return Ending(last)
+    return TaskResult(last)
 
 
 # --- submitting -----------------------------------------------------------------------------------
 
 
 def ask_submit(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, consent: str, shown: int
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, consent: str, shown: int
 ) -> str | None:
     """Have a long list submitted; the errand's id, or None where it is short (nothing is asked).
 
     The rest as in `submissions.submit`, which looks again.
     """
-    require(act, Permission.works_submit, member_id=member_id)
+    require_permission(act, Permission.works_submit, member_id=member_id)
     if (
         lists.works_list(session, act, campaign_id=campaign_id, member_id=member_id).count
         <= spreadsheet.SMALL_ROWS
@@ -284,22 +301,22 @@ def ask_submit(
         act,
         kind=SUBMIT,
         key=f"{SUBMIT}:{campaign_id}:{member_id}:{shown}:{consent}",
-        title=say("Submit your works list"),
-        steps=(Step(say("Fix the list and compare it with the others")),),
+        title=msg("Submit your works list"),
+        steps=(Step(msg("Fix the list and compare it with the others")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "consent": consent, "shown": shown},
-        onward=Onward(f"/campaigns/{campaign_id}/works", say("To your works")),
+        onward=NextLink(f"/campaigns/{campaign_id}/works", msg("To your works")),
     )
 
 
-def submit(_act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+def submit(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
     """All in the last step: a submission is there whole, or not at all."""
     progress.step(0)
-    return Ending(lambda session, act: submitted(submissions.submit(session, act, **payload)))
+    return TaskResult(lambda session, act: submitted(submissions.submit(session, act, **payload)))
 
 
-def submitted(found: SubmissionView) -> Sentence:
+def submitted(found: SubmissionView) -> LazyMessage:
     """What is said of a new submission."""
-    return say_n(
+    return msg_plural(
         "%(n)s work is submitted, as submission %(number)s.",
         "%(n)s works are submitted, as submission %(number)s.",
         found.count,

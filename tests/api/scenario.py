@@ -16,7 +16,7 @@ from portal.api.rest.operations import PREFIX, Operation
 from portal.api.rest.scopes import Scope
 from portal.app import create_app
 from portal.config import Settings
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting.composition import brief as briefs
@@ -34,8 +34,8 @@ TABLES = {
 }  # fmt: skip
 
 
-def now() -> Act:
-    return system_act(datetime.now(UTC))
+def now() -> Actor:
+    return system_actor(datetime.now(UTC))
 
 
 def brief() -> str:
@@ -77,7 +77,7 @@ def address(operation: Operation) -> str:
     return PREFIX + operation.path.format(**{part: some[0] for part, some in things().items()})
 
 
-def colleague(*roles: Role, member_id: str | None = None) -> Act:
+def colleague(*roles: Role, member_id: str | None = None) -> Actor:
     """One more of the staff, or of a member."""
     person = db.run(
         identity.create_person, now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en"
@@ -88,7 +88,7 @@ def colleague(*roles: Role, member_id: str | None = None) -> Act:
     return scenario.acting(seat, now().at)
 
 
-def token(act: Act | None = None, **kw) -> tokens.Made:
+def token(act: Actor | None = None, **kw) -> tokens.Made:
     """With every scope, of a new case manager, unless it is said otherwise."""
     given = {"name": "Statistics", "valid_for": timedelta(days=9), "scopes": list(Scope)} | kw
     return db.run(tokens.create, act or colleague(), **given)

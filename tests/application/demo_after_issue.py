@@ -7,8 +7,8 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Act, system_act
-from portal.core.errors import Refused
+from portal.core.actor import Actor, system_actor
+from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
@@ -30,7 +30,7 @@ def finish(app: Flask) -> None:
     worker.drain(datetime.now(UTC))
 
 
-def countersigned() -> tuple[str, list[Act]]:
+def countersigned() -> tuple[str, list[Actor]]:
     """Members approve until the quorum is there, and an officer signs; the letter's id, and all signatories."""
     with db.current().read.connect() as connection:
         round_id, letter_id = connection.execute(
@@ -47,7 +47,7 @@ def countersigned() -> tuple[str, list[Act]]:
     return letter_id, voters
 
 
-def _signatories() -> Iterator[Act]:
+def _signatories() -> Iterator[Actor]:
     """An act for each member's signatory."""
     with db.current().read.connect() as connection:
         ids = connection.scalars(sa.text("SELECT id FROM member ORDER BY id")).all()
@@ -58,23 +58,23 @@ def _signatories() -> Iterator[Act]:
         yield from (scenario.acting(seat, datetime.now(UTC)) for seat in seats[:1])
 
 
-def _staff(role: Role) -> Act:
+def _staff(role: Role) -> Actor:
     seats = db.read(lambda session, _act: members.live_seats(session, None, role), _system())
     return scenario.acting(seats[0], datetime.now(UTC))
 
 
-def _system() -> Act:
-    return system_act(datetime.now(UTC))
+def _system() -> Actor:
+    return system_actor(datetime.now(UTC))
 
 
-def _approve(act: Act, round_id: str) -> None:
+def _approve(act: Actor, round_id: str) -> None:
     try:
         scenario.approve(act, round_id)
-    except Refused:  # this one is not on the roll, or has not given its works
+    except PortalError:  # this one is not on the roll, or has not given its works
         return
 
 
-def _correspond(app: Flask, issue_id: str, member: Act) -> None:
+def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
     staff = _staff(Role.case_manager)
     files = app.extensions["rensho-house"].files
     for channel in Channel:

@@ -13,7 +13,7 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.members.authority_rules import AuthorityKind
 from portal.members.models import AuthorityState
@@ -38,7 +38,7 @@ def small_app(folder: Path, on: db.Database | Path, **settings) -> Iterator[Flas
     on.dispose()
 
 
-def seated(app: Flask, act: Act) -> ProofingClient:
+def seated(app: Flask, act: Actor) -> ProofingClient:
     """A browser in which the person of *act* (a row that exists) has just signed in, acting as it does."""
     seat_id = new_id()
     roles = sorted(role.value for role in act.roles)
@@ -65,9 +65,9 @@ def seated(app: Flask, act: Act) -> ProofingClient:
     return client
 
 
-def client_of(app: Flask, act: Act) -> ProofingClient:
+def client_of(app: Flask, act: Actor) -> ProofingClient:
     """A browser in which the person of *act* has just signed in, acting from the seat that is there already."""
-    now = system_act(datetime.now(UTC))
+    now = system_actor(datetime.now(UTC))
     mine = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
     seat_id = db.read(lambda session, _act: session.scalar(mine, {"person": act.person_id}), now)
     client: ProofingClient = client_for(app, act.person_id, seat_id)

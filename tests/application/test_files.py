@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.lib.storage.backend import Folder
 from portal.lib.storage.store import FileStore
 from portal.ops.backup.file_refs import check, named, registered
@@ -29,7 +29,7 @@ def test_no_file_that_a_row_tells_of_would_be_swept_away(app, which):
     house = app.extensions["rensho-house"]
     store, where = (house.files, db.KEPT) if which == "files" else (house.passing, db.PASSING)
     there = {"sha256:" + one.name.replace("/", "") for one in store.place.names()}
-    needed = db.read(named, system_act(AT), where=where)
+    needed = db.read(named, system_actor(AT), where=where)
     assert there & _told() <= needed
     assert which == "passing" or there & needed  # the exhibits' files, at least
 
@@ -37,10 +37,10 @@ def test_no_file_that_a_row_tells_of_would_be_swept_away(app, which):
 def test_the_worker_sweeps_what_no_row_names(app):
     house = app.extensions["rensho-house"]
     orphan = house.files.put(b"of an act that was refused at the last moment")
-    before = db.read(lambda session, _act: registered(session), system_act(AT))
+    before = db.read(lambda session, _act: registered(session), system_actor(AT))
     # Nothing else that is due by then: others look at the same installation.
     (sweep,) = [one for one in app.extensions["rensho-worker"]()._schedule if one.kind == "files.sweep"]
-    sweep.handler(system_act(AT + timedelta(days=3)), {})
+    sweep.handler(system_actor(AT + timedelta(days=3)), {})
     there = {one.name for one in house.files.place.names()}
     assert f"{orphan[7:9]}/{orphan[9:]}" not in there
     assert {f"{one[7:9]}/{one[9:]}" for one in before} <= there
@@ -48,7 +48,7 @@ def test_the_worker_sweeps_what_no_row_names(app):
 
 def test_the_doctor_names_a_file_that_is_damaged(app):
     house = app.extensions["rensho-house"]
-    look = system_act(AT)
+    look = system_actor(AT)
     needed = db.read(lambda session, _act: registered(session), look)
     (fine,) = check(needed, house.files)
     assert fine[0]

@@ -16,7 +16,7 @@ from flask import Flask
 from portal import db
 from portal.audit import commitment, log
 from portal.audit.signed_note import TlogProof
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.digest import canonical
 from portal.signoffs.receipts.verification import verify_logged
 from tests.application.conftest import Installation, Persona, sign_in
@@ -99,7 +99,7 @@ def served(app: Flask, database: db.Database) -> Iterator[tuple[str, bytes]]:
 @pytest.fixture
 def app(app: Flask) -> Flask:
     """The application, its log signed up to now, so that proofs and tiles are served too."""
-    db.run(log.sign_checkpoint, system_act(datetime.now(UTC)), key=app.extensions["rensho-log-key"])
+    db.run(log.sign_checkpoint, system_actor(datetime.now(UTC)), key=app.extensions["rensho-log-key"])
     return app
 
 
@@ -174,7 +174,7 @@ def test_without_the_commitment_the_search_finds_it(
         folder = tmp_path / str(written_openly)
         folder.mkdir()
         with small_app(folder, sqlite_template) as app:
-            act = system_act(datetime.now(UTC))
+            act = system_actor(datetime.now(UTC))
             db.run(use_case, act)
             db.run(log.sign_checkpoint, act, key=app.extensions["rensho-log-key"])
             words = secrets_of(db.current())

@@ -9,8 +9,8 @@ from markupsafe import Markup, escape
 
 from portal import db
 from portal.config import ROOT
-from portal.core.actor import system_act
-from portal.core.i18n.messages import say, text_in
+from portal.core.actor import system_actor
+from portal.core.i18n.messages import msg, text_in
 from portal.members import service as members
 from tests.application.conftest import Persona, sign_in
 from tests.application.crawl import Reading, crawl, parameterless
@@ -49,11 +49,11 @@ def says_for_whom(html: str, persona: Persona) -> str:
     """What is wrong with the sentence that says for whom one acts here; empty if it is there."""
     if persona.seat_id is None:
         return ""
-    seat = db.read(lambda session, _act: members.seat(session, persona.seat_id or ""), system_act(NOW))
+    seat = db.read(lambda session, _act: members.seat(session, persona.seat_id or ""), system_actor(NOW))
     language = re.search(r'<html lang="([a-z]+)"', html)[1]
-    own = db.read(members.find_association, system_act(NOW)) if seat.member_names is None else None
+    own = db.read(members.find_association, system_actor(NOW)) if seat.member_names is None else None
     name = text_in(own.names if own else seat.member_names, language)
-    sentence = say("You act for %(name)s", name=name).render(language)
+    sentence = msg("You act for %(name)s", name=name).render(language)
     return "" if f"<p>{escape(sentence)}</p>" in html else f"does not say: {sentence}"
 
 

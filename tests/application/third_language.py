@@ -17,9 +17,9 @@ def main(folder: Path) -> None:
     from portal.app import create_app
     from portal.cli.base import get_terminal_language
     from portal.config import Settings
-    from portal.core.actor import system_act
+    from portal.core.actor import system_actor
     from portal.core.i18n.dates import Style, write_day
-    from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS, say, say_n
+    from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS, msg, msg_plural
     from portal.identity import service as identity
     from portal.notifications import delivery, mailer
 
@@ -28,7 +28,7 @@ def main(folder: Path) -> None:
     )
     app.testing = True
     db.migrate(db.current())
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person,
         act,
@@ -64,9 +64,9 @@ def main(folder: Path) -> None:
             "pages": pages,
             "account": account,
             "plurals": {
-                tag: [say_n(*works, n).render(tag) for n in (0, 1, 2, 5, 11, 100)] for tag in LANGUAGES
+                tag: [msg_plural(*works, n).render(tag) for n in (0, 1, 2, 5, 11, 100)] for tag in LANGUAGES
             },
-            "home": {tag: say("Home").render(tag) for tag in LANGUAGES},
+            "home": {tag: msg("Home").render(tag) for tag in LANGUAGES},
             "day": {
                 tag: write_day(datetime(2026, 11, 26, tzinfo=UTC).date(), Style(tag)) for tag in LANGUAGES
             },

@@ -8,13 +8,13 @@ from portal import db
 from portal.audit import attestation, log, merkle
 from portal.audit.signed_note import NoteError, Signer, TlogProof, Verifier
 from portal.audit.witness import Cosigner
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from tests.audit.test_views import write
 from tests.audit.witness import Witness
 
 MORNING = datetime(2026, 12, 1, 3, tzinfo=UTC)
-ACT = system_act(MORNING)
+ACT = system_actor(MORNING)
 
 
 @pytest.fixture
@@ -33,7 +33,7 @@ def attest(*witnesses, hours=0, wrong_by=0):
     for one in witnesses:
         one.ahead = (at - datetime.now(UTC)).total_seconds() + wrong_by
     return dict(
-        attestation.attest(system_act(at), [attestation.witness(one.vkey, one.url) for one in witnesses])
+        attestation.attest(system_actor(at), [attestation.witness(one.vkey, one.url) for one in witnesses])
     )
 
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from portal import db
 from portal.audit import commitment, integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.audit.test_log import forge
@@ -183,7 +183,7 @@ def test_an_erased_salt_closes_the_entry_for_good_and_breaks_nothing(database, t
     key = load_or_make_signer(tmp_path / "log.key", "log.association.example")
     for number in range(3):
         db.run(write, ACT, subject=f"s{number}")
-    db.run(log.sign_checkpoint, system_act(AT), key=key)
+    db.run(log.sign_checkpoint, system_actor(AT), key=key)
     forge(database, "UPDATE log_entry SET salt = NULL, content = NULL, person = NULL WHERE position = 1")
     assert check(key) == []
     assert opening(subject="s1") is None

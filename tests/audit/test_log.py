@@ -15,14 +15,14 @@ from portal import db
 from portal.audit import integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import NoteError, TlogProof, open_checkpoint
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.audit.conftest import TABLES
 from tests.conftest import make_act
 
 AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)
-ACT = system_act(AT)
+ACT = system_actor(AT)
 AUDITOR = make_act(Role.auditor, at=AT)
 
 
@@ -183,7 +183,7 @@ def test_the_latest_of_several_entries_is_proved(database, key):
 def test_signing_twice_gives_the_same(database, key):
     db.run(add, ACT, count=3)
     first = db.run(sign, ACT, key=key)
-    assert db.run(sign, system_act(AT + timedelta(days=1)), key=key) == first
+    assert db.run(sign, system_actor(AT + timedelta(days=1)), key=key) == first
     assert key.memory.read_text() == first.text
     db.run(add, ACT)
     second = db.run(sign, ACT, key=key)

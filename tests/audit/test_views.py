@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from portal import db
 from portal.audit import keys, log, merkle, views
 from portal.audit.signed_note import Checkpoint, TlogProof, open_checkpoint
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound
 from portal.web import responses
 from tests.conftest import make_act
@@ -34,7 +34,7 @@ def tree(hashes: list[bytes]) -> bytes:
     return node(tree(hashes[:half]), tree(hashes[half:]))
 
 
-def write(session, act: Act, *, count: int) -> None:
+def write(session, act: Actor, *, count: int) -> None:
     for number in range(count):
         log.append(session, act, "tests:entry:written", f"s{number}", {"number": number})
 
@@ -48,7 +48,7 @@ def key(tmp_path: Path) -> keys.LogKey:
 def client(database: db.Database, key: keys.LogKey) -> FlaskClient:
     act = make_act()
     db.run(write, act, count=ENTRIES)
-    db.run(log.sign_checkpoint, system_act(act.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(act.at), key=key)
     db.run(write, act, count=3)  # not signed yet
     app = Flask("portal")
     app.testing = True

@@ -18,10 +18,10 @@ from portal.config import ROOT
 from portal.core.digest import canonical
 from portal.letters.pdf import letter as pdf_letter
 from portal.letters.pdf.labels import western
-from portal.letters.pdf.page_template import Printed
+from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.record.schedule import read_schedule
 from portal.lib.pdf import tables
-from portal.lib.pdf.canvas import Sheet
+from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.pagination import Drawing, NewPage, Text
 from portal.lib.pdf.text.font_files import FACES
 from tests.bench import letters_subprocess
@@ -150,7 +150,7 @@ def furnish(folder: Path) -> None:
 def prepared(root: Path, count: int, number: int = 0) -> Path:
     """A folder with what each typesetter is given of an `example`."""
     record, schedule = example(count, number)
-    letter = Printed(record)
+    letter = LayoutContext(record)
     about = pdf_letter._about(letter)
     blocks = {
         "title": about.title,
@@ -167,7 +167,7 @@ def prepared(root: Path, count: int, number: int = 0) -> Path:
     return folder
 
 
-def _told(block: Any, letter: Printed) -> dict[str, Any]:
+def _told(block: Any, letter: LayoutContext) -> dict[str, Any]:
     """One of the portal's blocks, before it is measured, as ``letters.typ`` reads it."""
     if isinstance(block, NewPage):
         return {"kind": "page"}
@@ -197,7 +197,7 @@ def _told(block: Any, letter: Printed) -> dict[str, Any]:
     }
 
 
-class _Noting(Sheet):
+class _Noting(PdfCanvas):
     """Notes the words of a block that draws itself, such as the letterhead."""
 
     lines: tuple[dict[str, Any], ...] = ()

@@ -21,7 +21,7 @@ from portal import db
 from portal.app import create_app
 from portal.config import Settings
 from portal.core.digest import digest_bytes
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.pdf.letter import letter_pdf
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification import service as verification
@@ -63,17 +63,17 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         database.dispose()
 
 
-def _letter(count: int, house: House) -> tuple[dict[str, Any], bytes]:
+def _letter(count: int, house: Installation) -> tuple[dict[str, Any], bytes]:
     record, schedule = example(count)
     record["seal"] |= house.seal_facts()
     return record, schedule
 
 
-def _sealed(pdf: bytes, house: House) -> bytes:
+def _sealed(pdf: bytes, house: Installation) -> bytes:
     return seal_pdf(pdf, house.sealer, reason="Issued", at=datetime.now(UTC))
 
 
-def _sealing(pdf: bytes, house: House, *, trial: bool) -> Row:
+def _sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
     own = house.sealer.signer
     signer = SimpleSigner(own.signing_cert, own.signing_key, own.cert_registry)
     metadata = PdfSignatureMetadata(field_name="Seal", md_algorithm="sha256")
@@ -86,7 +86,7 @@ def _sealing(pdf: bytes, house: House, *, trial: bool) -> Row:
     return Row(f"seal, {pages_in(pdf):,} pages", ours, 1.1, "pyHanko’s plain call", plain)
 
 
-def _known(sealed: bytes, record: dict[str, Any], house: House, *, trial: bool) -> Row:
+def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial: bool) -> Row:
     """From the file on the disk to the verdict, with all that the register tells of the letter."""
     path = house.settings.data_dir / "known.pdf"
     path.write_bytes(sealed)
@@ -107,7 +107,7 @@ def _known(sealed: bytes, record: dict[str, Any], house: House, *, trial: bool) 
     return Row(f"verify a known letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
 
 
-def _hostile(files: list[bytes], app: Flask, house: House) -> Iterator[Row]:
+def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Row]:
     """Each file is sent to ``/verify``, while another thread of the same process is asked for pages."""
     reader = app.test_client()
 
@@ -148,7 +148,7 @@ def _usual(page: Callable[[], None], *, until: Callable[[], bool]) -> float:
     return median(taken)
 
 
-def _megabytes(data: bytes, house: House) -> float:
+def _megabytes(data: bytes, house: Installation) -> float:
     """The most that the checking process has; asked of a parent that is small and has no other child."""
     file, pem = house.settings.data_dir / "hostile.pdf", house.settings.keys_dir / "seal.pem"
     file.write_bytes(data)

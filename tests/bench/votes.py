@@ -14,11 +14,11 @@ from deploy.loopback import Topology
 from portal import db
 from portal.audit import log, merkle
 from portal.audit.models import LogEntry, LogNode
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import Voice, Voter, evaluate, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate, parse_rule
 from tests.bench.measurement import Attempts, Row, in_turn
 from tests.bench.query_counter import counting
 from tests.faults.coalition import acting, assemble, at_a_node, portal_of
@@ -90,7 +90,7 @@ def _judging(times: int) -> Row:
         Voter(f"m{number}", CATEGORIES[number % 3], 1 + number % 5, 500, {"en": f"Company {number}"})
         for number in range(2_000)
     ]
-    votes = {one.member_id: chance.choice([*Voice, *[Voice.approve] * 4]) for one in roll[:1_700]}
+    votes = {one.member_id: chance.choice([*VoteChoice, *[VoteChoice.approve] * 4]) for one in roll[:1_700]}
     rule = parse_rule({"kind": "all", "of": list(CONDITIONS)})
     assert len(evaluate(rule, roll, votes).conditions) == 10
     (ours,) = in_turn(partial(evaluate, rule, roll, votes), times=times)
@@ -98,7 +98,7 @@ def _judging(times: int) -> Row:
 
 
 def _proving(folder: Path, size: int) -> Iterator[Row]:
-    database, act = db.Database(f"sqlite:///{folder / 'log.db'}"), system_act(datetime.now(UTC))
+    database, act = db.Database(f"sqlite:///{folder / 'log.db'}"), system_actor(datetime.now(UTC))
     db.use(database)
     db.Base.metadata.create_all(database.write, [LogEntry.__table__, LogNode.__table__])
     root, signed = _fill_log(size), log.SignedCheckpoint(size, "", act.at)

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.ids import new_id
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.formats import spreadsheet
 from portal.works.matching.keys import packed_keys, unpacked_keys
 from portal.works.models import Submission, SubmittedKeys
@@ -32,13 +32,13 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     ):
         ours = Attempts([sum(done[step] for step in steps) for _, done in measured.rounds])
         yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "python-calamine reads it", reading)
-    yield _matching(folder, TRIAL if trial else LARGEST, Works.of(spreadsheet.read(data).rows), times)
+    yield _matching(folder, TRIAL if trial else LARGEST, WorkColumns.of(spreadsheet.read(data).rows), times)
 
 
-def _matching(folder: Path, size: Size, own: Works, times: int) -> Row:
+def _matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
     """The first member submits anew; one in a hundred of its works is the last member's too."""
     theirs = list(spreadsheet.read(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
-    works = Works.of([*theirs, *list(own)[len(theirs) :]])
+    works = WorkColumns.of([*theirs, *list(own)[len(theirs) :]])
     with installed(folder, size), db.current().sessions() as session:
         packed = [packed_keys(works)[0], *session.scalars(sa.select(SubmittedKeys.keys))]
         keys = unpacked_keys(b"".join(packed)).tolist()

@@ -15,7 +15,7 @@ from portal import db
 from portal.app import create_app
 from portal.audit import attestation
 from portal.config import Settings
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.notifications import mailer
 from portal.rehearsal import demo
 from tests.application.demo_after_issue import finish
@@ -136,7 +136,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
 
 def _witnessed(app: Flask) -> None:
     with Witness(app.extensions["rensho-log-key"].vkey) as one:
-        attestation.attest(system_act(datetime.now(UTC)), [attestation.witness(one.vkey, one.url)])
+        attestation.attest(system_actor(datetime.now(UTC)), [attestation.witness(one.vkey, one.url)])
 
 
 _SEATS = """

@@ -9,8 +9,8 @@ import sqlalchemy as sa
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import PARTICIPATION, STAGES, ParticipationState, Stage
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from tests.application.rows import insert
@@ -27,9 +27,9 @@ NEW = {
 
 @dataclass(frozen=True)
 class House:
-    staff: Act
-    one: Act
-    other: Act
+    staff: Actor
+    one: Actor
+    other: Actor
 
 
 @pytest.fixture
@@ -140,10 +140,10 @@ def test_whoever_has_a_seat_is_told_once(lite):
     [{"title": {"en": " "}}, {"addressee": {"names": {}}}, {"addressee": {}}, {"order_rule": "by_size"}],
 )
 def test_a_campaign_without_title_addressee_or_order_is_refused(lite, changes):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         create(lite, **changes)
     campaign = create(lite)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(campaigns.edit, lite.staff, campaign_id=campaign.id, **{**NEW, **changes})
 
 
@@ -214,5 +214,5 @@ def test_members_do_not_run_campaigns(lite):
 
 def test_strangers_to_the_registry_cannot_be_asked(lite):
     campaign = create(lite)
-    with pytest.raises((Invalid, NotFound)):
+    with pytest.raises((ValidationError, NotFound)):
         db.run(campaigns.invite_members, lite.staff, campaign_id=campaign.id, member_ids=[new_id()])

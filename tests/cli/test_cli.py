@@ -20,10 +20,10 @@ from portal import db
 from portal.app import create_app
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
-from portal.core.actor import system_act
-from portal.core.errors import Refused
+from portal.core.actor import system_actor
+from portal.core.errors import PortalError
 from portal.core.permissions import Role
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.rehearsal import demo, scenario
@@ -37,10 +37,10 @@ from tests.support.servers import ROOT, free_port, running_portal
 UNSET = "not set up"
 
 
-def in_use(data: Path) -> House:
+def in_use(data: Path) -> Installation:
     """This process works on the installation in *data* too, as a page would."""
     app = create_app(from_environment({"RENSHO_DATA": str(data)}))
-    house: House = app.extensions["rensho-house"]
+    house: Installation = app.extensions["rensho-house"]
     return house
 
 
@@ -83,7 +83,7 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return data
 
 
-def in_use_with_demo(data: Path) -> House:
+def in_use_with_demo(data: Path) -> Installation:
     assert run_command(data, "init").returncode == 0
     house = in_use(data)
     demo.ensure(datetime.now(UTC), house)
@@ -93,9 +93,9 @@ def in_use_with_demo(data: Path) -> House:
 def seat_of(address: str):
     now = datetime.now(UTC)
     seats = db.read(lambda session, _act: [
-        seat for member_id in [None, *(one.id for one in members.list_members(session, system_act(now)))]
+        seat for member_id in [None, *(one.id for one in members.list_members(session, system_actor(now)))]
         for seat in members.live_seats(session, member_id)
-    ], system_act(now))  # fmt: skip
+    ], system_actor(now))  # fmt: skip
     return scenario.acting(next(seat for seat in seats if seat.email == address), now)
 
 
@@ -132,7 +132,7 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     )
     seat = db.read(lambda session, _act: members.seat(session, taken.seat_id), stranger)
     assert (seat.member_id, Role.administrator in seat.roles) == (None, True)
-    with pytest.raises(Refused):
+    with pytest.raises(PortalError):
         db.run(members.accept_invitation, stranger, token=token, name="Somebody", password=scenario.PASSWORD)
 
     again = run_command(data, "init", "--admin", "makoto@alliance.example")
@@ -161,7 +161,7 @@ def test_worker_once_does_what_is_due_and_stops(tmp_path):
     assert run_command(data, "worker", "--once").returncode == 2  # no database
     run_command(data, "init")
     in_use(data)
-    db.run(add_message, system_act(datetime.now(UTC)))
+    db.run(add_message, system_actor(datetime.now(UTC)))
     assert not (data / "outbox").exists()
     said = run_command(data, "worker", "--once")
     assert said.returncode == 0, said.stderr
@@ -372,7 +372,7 @@ def test_up_starts_answers_keeps_what_was_done_and_stops_quickly(tmp_path):
         asked_to_stop = time.monotonic()
     assert time.monotonic() - asked_to_stop < 10
     in_use(data)
-    db.run(add_message, system_act(datetime.now(UTC)))
+    db.run(add_message, system_actor(datetime.now(UTC)))
     before = counted(data)
     db.current().dispose()
 

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -19,7 +19,7 @@ EMAIL = "aya@alliance.example"
 
 
 def now():
-    return system_act(datetime.now(UTC))
+    return system_actor(datetime.now(UTC))
 
 
 @pytest.mark.asvs("7.4.2", "7.4.5")

@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Factor, FactorKind, system_act
+from portal.core.actor import Factor, FactorKind, system_actor
 from portal.core.ids import new_id
 from portal.identity import service as identity
 from portal.identity.sso import discovery
@@ -21,7 +21,7 @@ NOTHING = "0" * 32
 
 
 def now():
-    return system_act(datetime.now(UTC))
+    return system_actor(datetime.now(UTC))
 
 
 @pytest.fixture

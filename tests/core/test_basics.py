@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.actor import Proof, about_of, require, system_act
+from portal.core.actor import StepUpProof, require_permission, step_up_binding, system_actor
 from portal.core.digest import canonical, digest_of
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem, ProofNeeded
-from portal.core.i18n.messages import say, say_n
+from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, ProofNeeded, ValidationError
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import FRESH, POLICY, Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from tests.conftest import ROOT, make_act
 
 
@@ -27,14 +27,14 @@ def test_every_permission_has_a_rule_and_a_grammar():
 
 def test_another_members_thing_is_not_found():
     act = make_act(Role.signatory, member_id="a" * 32)
-    require(act, Permission.signoff_place, member_id="a" * 32)
+    require_permission(act, Permission.signoff_place, member_id="a" * 32)
     with pytest.raises(NotFound):
-        require(act, Permission.signoff_place, member_id="b" * 32)
+        require_permission(act, Permission.signoff_place, member_id="b" * 32)
 
 
 def test_a_missing_role_is_forbidden():
     with pytest.raises(Forbidden):
-        require(make_act(Role.viewer, member_id="a" * 32), Permission.signoff_place)
+        require_permission(make_act(Role.viewer, member_id="a" * 32), Permission.signoff_place)
 
 
 def test_a_binding_act_needs_a_fresh_proof():
@@ -43,19 +43,19 @@ def test_a_binding_act_needs_a_fresh_proof():
         Role.signatory,
         member_id="a" * 32,
         at=act.at + FRESH + timedelta(seconds=1),
-        proof=Proof(None, "", act.at),
+        proof=StepUpProof(None, "", act.at),
     )
-    require(act, Permission.signoff_place)
+    require_permission(act, Permission.signoff_place)
     with pytest.raises(ProofNeeded):
-        require(late, Permission.signoff_place)
+        require_permission(late, Permission.signoff_place)
     never = make_act(Role.signatory, member_id="a" * 32, proof=None)
     with pytest.raises(ProofNeeded):
-        require(never, Permission.signoff_place)
+        require_permission(never, Permission.signoff_place)
 
 
 def test_the_portal_itself_may(staff):
     for permission in Permission:
-        require(system_act(staff.at), permission, member_id="a" * 32)
+        require_permission(system_actor(staff.at), permission, member_id="a" * 32)
 
 
 def test_ids_sort_by_time_and_are_uuid7():
@@ -72,10 +72,10 @@ class Light(StrEnum):
 
 def test_states_move_along_the_table_only():
     table = {Light.red: frozenset({Light.green})}
-    light = say("The light")
-    assert move(table, Light.red, Light.green, light) is Light.green
+    light = msg("The light")
+    assert transition(table, Light.red, Light.green, light) is Light.green
     with pytest.raises(Conflict, match="The light") as caught:
-        move(table, Light.green, Light.red, light)
+        transition(table, Light.green, Light.red, light)
     # The words of our tables are for who debugs, not for who reads.
     for language in ("en", "ja"):
         assert not {"red", "green"} & set(caught.value.sentence.render(language).split())
@@ -83,16 +83,16 @@ def test_states_move_along_the_table_only():
 
 
 def test_sentences_are_rendered_at_the_edge():
-    inner = say_n("%(n)s entry needs correcting.", "%(n)s entries need correcting.", 2)
+    inner = msg_plural("%(n)s entry needs correcting.", "%(n)s entries need correcting.", 2)
     assert str(inner) == "2 entries need correcting."
     assert inner.render("ja") == "2件の入力内容を訂正してください。"
-    assert str(say("%(a)s | %(b)s", a=inner, b="100 %")) == "2 entries need correcting. | 100 %"
-    assert str(say("100 %")) == "100 %"
+    assert str(msg("%(a)s | %(b)s", a=inner, b="100 %")) == "2 entries need correcting. | 100 %"
+    assert str(msg("100 %")) == "100 %"
 
 
 def test_invalid_tells_how_many():
     assert (
-        str(Invalid([Problem("a", say("x")), Problem("b", say("y"))]).sentence)
+        str(ValidationError([FieldError("a", msg("x")), FieldError("b", msg("y"))]).sentence)
         == "2 entries need correcting."
     )
 
@@ -118,17 +118,17 @@ def test_a_digest_does_not_depend_on_the_order(value):
 
 def test_a_proof_is_bound_to_permission_and_digest():
     at = datetime.now(UTC)
-    here = about_of("round", "sha256:text")
-    act = make_act(Role.officer, at=at, proof=Proof(Permission.countersignature_place, here, at))
-    require(act, Permission.countersignature_place, about=here)
+    here = step_up_binding("round", "sha256:text")
+    act = make_act(Role.officer, at=at, proof=StepUpProof(Permission.countersignature_place, here, at))
+    require_permission(act, Permission.countersignature_place, about=here)
     for permission, about in (
         (Permission.countersignature_refuse, here),
-        (Permission.countersignature_place, about_of("round", "sha256:other")),
+        (Permission.countersignature_place, step_up_binding("round", "sha256:other")),
         (Permission.countersignature_place, ""),
     ):
         with pytest.raises(ProofNeeded):
-            require(act, permission, about=about)
-    require(act, Permission.countersignature_refuse, to_look=True)
+            require_permission(act, permission, about=about)
+    require_permission(act, Permission.countersignature_refuse, to_look=True)
 
 
 def test_only_a_rehearsal_has_proofs_of_everything():

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import Act, Proof
+from portal.core.actor import Actor, StepUpProof
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -63,17 +63,17 @@ class LetterOut:
     campaign_id: str
     issue_id: str
     reserved_id: str
-    staff: Act
-    one: Act
-    other: Act
-    declined: Act
-    stranger: Act
+    staff: Actor
+    one: Actor
+    other: Actor
+    declined: Actor
+    stranger: Actor
 
-    def later(self, act: Act, **delta: float) -> Act:
+    def later(self, act: Actor, **delta: float) -> Actor:
         from dataclasses import replace
 
         at = act.at + timedelta(**delta)
-        return replace(act, at=at, proof=Proof(None, "", at))
+        return replace(act, at=at, proof=StepUpProof(None, "", at))
 
 
 @pytest.fixture

@@ -3,10 +3,10 @@
 from dataclasses import dataclass
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.letters import service as letters
 from portal.letters import supplements
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.signoffs.stage import CONSENTS, Stage
@@ -19,7 +19,7 @@ class Issued:
     """The stage, and the letter that went out from it."""
 
     stage: Stage
-    house: House
+    house: Installation
 
     def __post_init__(self) -> None:
         self.letter = self.voted(0, 1, 2)
@@ -41,7 +41,7 @@ class Issued:
         issuance.seal(staff, issue_id=made.id, house=self.house)
         return db.read(letters.issue, staff, made.id)
 
-    def does(self, use_case, act: Act | None = None, **what):
+    def does(self, use_case, act: Actor | None = None, **what):
         """Something about the letter, by staff unless *act* is given."""
         return db.run(use_case, act or self.stage.staff, **{"issue_id": self.letter.id, **what})
 
@@ -53,7 +53,7 @@ class Issued:
         self.begins()
         return self.voted(*who)
 
-    def member(self, number: int) -> Act:
+    def member(self, number: int) -> Actor:
         return self.stage.signatories[self.stage.member_ids[number]]
 
     def told(self, edition: str = "public"):

@@ -10,7 +10,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import Conflict, Forbidden, Invalid, ProofNeeded, Stale
+from portal.core.errors import Conflict, Forbidden, ProofNeeded, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.correspondence import service
 from portal.correspondence.demand_status import Assessment, Demand, Standing
@@ -64,7 +64,7 @@ def answered(issued, **more):
 def test_the_follow_up_asks_again_what_is_not_met_and_can_go_out_as_prepared(served):
     _app, issued = served
     demands, due = answered(issued), TODAY + timedelta(days=60)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         issued.does(escalation.follow_up, deadline=TODAY, today=TODAY)
     issued.stage.letter_id = issued.does(escalation.follow_up, deadline=due, today=TODAY).id
     issued.stage.publish()
@@ -118,7 +118,7 @@ def test_the_term_sheet_opens_for_just_those_whom_counsel_cleared(issued):
     assert parties() == [0]
     db.run(mandates.place_mandate, issued.member(4), **here, given=True)
     closed("Counsel")
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         decides(circle=earlier)
     decides()
     assert parties() == [0, 4]

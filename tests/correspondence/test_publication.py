@@ -9,8 +9,8 @@ from hashlib import sha256
 import pytest
 from lxml import html
 
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Invalid
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, ValidationError
 from portal.identity.rate_limits import LIMITS
 from portal.letters import embargo
 from portal.letters import service as letters
@@ -27,10 +27,10 @@ def unpacked(response) -> dict[str, bytes]:
 
 def test_only_the_embargo_that_stands_publishes(issued):
     def state_after(hours):
-        embargo.publisher(system_act(AT + hours * HOUR), {"issue_id": issued.letter.id})
+        embargo.publisher(system_actor(AT + hours * HOUR), {"issue_id": issued.letter.id})
         return issued.does(letters.issue).state
 
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         issued.does(embargo.impose, until=AT)
     issued.does(embargo.impose, until=AT + HOUR)
     with pytest.raises(Conflict, match="under embargo"):

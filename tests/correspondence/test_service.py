@@ -9,9 +9,9 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
 from portal.correspondence import service
 from portal.correspondence.service import Assessment, Attachment, Channel, DeliveryState, InquiryState
@@ -37,7 +37,7 @@ def dispatched(out: LetterOut):
     return db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT, tracking="123-456")
 
 
-def respond(out: LetterOut, act: Act | None = None, **kw):
+def respond(out: LetterOut, act: Actor | None = None, **kw):
     call = {
         "issue_id": out.issue_id, "received_at": AT, "from_text": "The addressee", "summary": "In part.",
         "assessed": {1: A.partly, 2: A.refused},
@@ -45,7 +45,7 @@ def respond(out: LetterOut, act: Act | None = None, **kw):
     return db.run(service.record_response, act or out.staff, **(call | kw))
 
 
-def overview(out: LetterOut, act: Act, today: date = date(2026, 12, 1)):
+def overview(out: LetterOut, act: Actor, today: date = date(2026, 12, 1)):
     return db.read(service.correspondence, act, campaign_id=out.campaign_id, today=today)
 
 
@@ -54,9 +54,9 @@ def logged() -> list[tuple[str, dict]]:
         rows = session.execute(sa.select(LogEntry.kind, LogEntry.content).order_by(LogEntry.position))
         return [(kind, content["payload"]) for kind, content in rows]
 
-    from portal.core.actor import system_act
+    from portal.core.actor import system_actor
 
-    return db.read(query, system_act(AT))
+    return db.read(query, system_actor(AT))
 
 
 # --- deliveries -----------------------------------------------------------------------------------
@@ -105,7 +105,7 @@ def test_steps_of_a_delivery(out: LetterOut, steps: list[str], allowed: bool) ->
 
 def test_times_of_a_delivery(out: LetterOut) -> None:
     made = prepared(out)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(
             service.dispatch_delivery,
             out.staff,
@@ -114,7 +114,7 @@ def test_times_of_a_delivery(out: LetterOut) -> None:
             slip=PROOF,
         )
     db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT, slip=PROOF)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(
             service.confirm_delivery, out.staff, delivery_id=made.id, at=AT - timedelta(days=1), proof=None
         )
@@ -129,7 +129,7 @@ def test_nothing_is_delivered_before_the_seal(out: LetterOut) -> None:
 
 @pytest.mark.parametrize("text", ["", "  ", "x" * 8_001])
 def test_to_whom_must_be_said(out: LetterOut, text: str) -> None:
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         prepared(out, to_text=text)
 
 
@@ -161,7 +161,7 @@ def test_a_response_moves_the_clock(database) -> None:
 
 @pytest.mark.parametrize("assessed", [{}, {1: A.met}, {1: A.met, 2: A.met, 3: A.met}])
 def test_every_demand_is_assessed_and_no_other(out: LetterOut, assessed) -> None:
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         respond(out, assessed=assessed)
     assert logged() == []
 
@@ -256,7 +256,7 @@ def test_only_staff_answers(out: LetterOut) -> None:
     ["javascript:alert(1)", "data:text/html,x", "video.example", "https://", "https://[x", "//x.example"],
 )
 def test_an_address_is_one_of_the_web(out: LetterOut, url: str) -> None:
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(service.raise_inquiry, out.one, campaign_id=out.campaign_id, text="x", url=url)
 
 

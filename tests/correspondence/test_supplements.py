@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import Conflict, Invalid
+from portal.core.errors import Conflict, ValidationError
 from portal.dashboard.progress import current_letter
 from portal.drafting import corrections
 from portal.drafting import service as drafting
@@ -94,7 +94,7 @@ def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
     with pytest.raises(Conflict, match="No withdrawal"):
         issued.does(enter, kind="withdrawal", text={})
     for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第4社"}, {"en": "x" * 2001}):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             issued.does(enter, kind="correction", text=text)
     right = {"en": "Company 0, Inc. is spelt with 100 % capitals."}
     issued.does(enter, kind="correction", text=right)

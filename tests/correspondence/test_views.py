@@ -8,12 +8,12 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import seated, submit
 from tests.correspondence.conftest import PROJECTION, SEALED, LetterOut, fill
 
-SYSTEM = system_act(datetime(2026, 12, 2, tzinfo=UTC))
+SYSTEM = system_actor(datetime(2026, 12, 2, tzinfo=UTC))
 
 
 @pytest.fixture

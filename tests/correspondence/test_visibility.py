@@ -7,9 +7,9 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.digest import digest_bytes
-from portal.core.errors import Invalid, NotFound
+from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service
-from portal.correspondence.service import Assessment, Attachment, Channel, Sight
+from portal.correspondence.service import Assessment, Attachment, Channel, MemberAccess
 from tests.correspondence.conftest import AT
 
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
@@ -23,14 +23,15 @@ def sent(out, **evidence):
 
 
 def test_nothing_is_sent_without_evidence(out):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         sent(out, tracking=" ")
     made = sent(out, slip=FILE)
     assert (made.slip, made.dispatched_by) == (FILE, out.staff.person_id)
 
 
 @pytest.mark.parametrize(
-    ("sight", "files"), [(Sight.standing, []), (Sight.summaries, [None, None]), (Sight.files, [FILE, FILE])]
+    ("sight", "files"),
+    [(MemberAccess.standing, []), (MemberAccess.summaries, [None, None]), (MemberAccess.files, [FILE, FILE])],
 )
 def test_members_see_what_the_campaign_allows(out, sight, files):
     delivery = sent(out, slip=FILE)
@@ -54,7 +55,7 @@ def test_members_see_what_the_campaign_allows(out, sight, files):
 def test_exhibits_and_answer_of_an_inquiry_reach_its_member_alone(database, stage_of):
     stage = stage_of(6, officers=1)
     own, other, *_ = stage.signatories.values()
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(service.raise_inquiry, own, campaign_id=stage.campaign_id, text="See.", exhibits=[FILE] * 11)
     made = db.run(service.raise_inquiry, own, campaign_id=stage.campaign_id, text="See.", exhibits=[FILE])
     assert db.read(service.inquiry_exhibits, stage.staff, inquiry_id=made.id) == {1: FILE}

@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.dashboard import filters, progress
 from portal.dashboard.last_contact import contacts
 from portal.dashboard.views import board
@@ -160,7 +160,7 @@ def test_statements_do_not_grow_with_the_members_of_a_vote(tmp_path, sqlite_temp
         with small_app(folder, sqlite_template) as made:
             voting = Voting(made, members)
             voting.stage.sign(0)
-            db.run(reminders.send_reminders, system_act(NOW + 2 * DAY), round_id=voting.stage.round.id)
+            db.run(reminders.send_reminders, system_actor(NOW + 2 * DAY), round_id=voting.stage.round.id)
             voting.text()  # the first page of a process asks for what is kept then
             counts.append(_statements(voting))
     assert counts[0] == counts[1]

@@ -8,8 +8,16 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Proof, about_of, system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Refused, Stale
+from portal.core.actor import StepUpProof, step_up_binding, system_actor
+from portal.core.errors import (
+    Conflict,
+    Forbidden,
+    NotFound,
+    PortalError,
+    ProofNeeded,
+    StaleDataError,
+    ValidationError,
+)
 from portal.core.permissions import Permission, Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.models import Inquiry
@@ -24,7 +32,7 @@ from portal.works import service as works
 from portal.works.fields.columns import Column
 from portal.works.fields.identifiers import check
 from portal.works.fields.work import Kind, Listing, WorkRow
-from portal.works.models import Submission, Undo, Work, WorksList, WorkToMend
+from portal.works.models import InvalidRow, Submission, Undo, Work, WorksList
 from tests.conftest import make_act
 from tests.members.conftest import inbox  # noqa: F401 - mail goes into a folder
 from tests.signoffs.stage import AT, DEADLINE, set_the_stage
@@ -57,7 +65,7 @@ def merge(stage, **change):
 
 
 def row_of(model, key):
-    return db.read(lambda session, _act: session.get(model, key), system_act(AT))
+    return db.read(lambda session, _act: session.get(model, key), system_actor(AT))
 
 
 def rows_where(model, *where):
@@ -66,7 +74,7 @@ def rows_where(model, *where):
         lambda session, _act: session.scalars(
             sa.select(model).where(*where).order_by(*model.__table__.primary_key)
         ).all(),
-        system_act(AT),
+        system_actor(AT),
     )
 
 
@@ -110,7 +118,7 @@ def everything():
             for table in db.Base.metadata.sorted_tables
         }
 
-    return db.read(read, system_act(AT))
+    return db.read(read, system_actor(AT))
 
 
 def words(found):
@@ -122,7 +130,7 @@ def words(found):
 
 def test_people_and_invitations_go_over(stage):
     kept, twin = ids(stage).values()
-    system = system_act(AT)
+    system = system_actor(AT)
     signatory = stage.signatories[twin].person_id
     db.run(
         members.invite, stage.staff, email="kaori@twin.example", name="", roles=[Role.viewer], member_id=twin
@@ -145,7 +153,7 @@ def test_people_and_invitations_go_over(stage):
 
 def test_whoever_sits_at_both_keeps_the_authority_of_the_entry_that_stays(stage):
     kept, twin = ids(stage).values()
-    system = system_act(AT)
+    system = system_actor(AT)
     person = stage.signatories[kept].person_id
     db.run(members.add_seat, system, person_id=person, member_id=twin, roles=[Role.manager])
     db.run(
@@ -172,7 +180,7 @@ def test_identifiers_fill_what_the_entry_lacks(stage):
         one.slug, one.names, one.contact_email = "first", {"ja": "株式会社第1社"}, ""
         other.corporate_number, other.lei = "7000012050002", "529900T8BM49AURSDO55"
 
-    db.run(differ, system_act(AT))
+    db.run(differ, system_actor(AT))
     merge(stage)
     one, other = row_of(Member, kept), row_of(Member, twin)
     assert (one.slug, one.corporate_number, one.lei) == ("first", "7000012050002", "529900T8BM49AURSDO55")
@@ -181,10 +189,10 @@ def test_identifiers_fill_what_the_entry_lacks(stage):
     assert (other.slug, other.corporate_number, other.lei) == ("company-2", None, None)
     assert other.left_at == AT
     slugs = db.read(
-        lambda session, _act: members.find_by_slug(session, ["first", "company-2"]), system_act(AT)
+        lambda session, _act: members.find_by_slug(session, ["first", "company-2"]), system_actor(AT)
     )
     assert slugs == {"first": kept, "company-2": kept}
-    assert db.read(members.where_now, system_act(AT), member_id=twin) == kept
+    assert db.read(members.where_now, system_actor(AT), member_id=twin) == kept
     (earlier,) = db.read(members.earlier_entries, stage.staff, member_id=kept)
     assert (earlier.member.id, earlier.at, earlier.by) == (twin, AT, "事務 局子")
     found = db.read(members.list_members, stage.staff, search="Company")
@@ -217,12 +225,12 @@ def test_the_part_in_campaigns_goes_over(stage, kept_state, twin_state, then, tw
             else:
                 row.state = ParticipationState(state)
 
-    db.run(begin, system_act(AT))
+    db.run(begin, system_actor(AT))
     merge(stage)
     found = {
         one.member_id: one.state.value
         for one in db.read(
-            lambda session, _act: campaigns.participants(session, stage.campaign_id), system_act(AT)
+            lambda session, _act: campaigns.participants(session, stage.campaign_id), system_actor(AT)
         )
     }
     assert (found.get(kept), found.get(twin)) == (then, twin_then)
@@ -242,7 +250,7 @@ def test_a_list_goes_over_as_a_draft(stage):
     assert (row.state, titles_of(row)) == ("draft", ["星空", "宙"])
     (submission,) = rows_where(Submission, Submission.member_id == twin)
     assert submission.count == 2
-    listed = db.read(lambda session, _act: works.submissions(session, stage.campaign_id), system_act(AT))
+    listed = db.read(lambda session, _act: works.submissions(session, stage.campaign_id), system_actor(AT))
     assert kept not in listed
     assert twin not in listed, "who is not in the campaign any more has no list in it"
 
@@ -300,8 +308,8 @@ def test_of_two_lists_no_work_is_lost(lite, own, given, new):
 
 def one_to_mend(stage, place):
     """Row 1 of those that wait to be mended in the list."""
-    row = WorkToMend(list_id=list_of(stage, place).id, number=1, line=2, cells={"kind": "?"}, problems=[])
-    db.run(lambda session, _act: session.add(row), system_act(AT))
+    row = InvalidRow(list_id=list_of(stage, place).id, number=1, line=2, cells={"kind": "?"}, problems=[])
+    db.run(lambda session, _act: session.add(row), system_actor(AT))
 
 
 def test_rows_to_mend_go_over_and_stay(stage):
@@ -320,7 +328,7 @@ def test_rows_to_mend_go_over_and_stay(stage):
     merge(stage)
     row = list_of(stage, 1)
     assert (row.state, row.version, titles_of(row)) == ("draft", version + 2, ["星空", "海", "宙"])
-    assert [one.list_id for one in rows_where(WorkToMend)] == [row.id]
+    assert [one.list_id for one in rows_where(InvalidRow)] == [row.id]
     assert rows_where(Undo) == []
 
 
@@ -350,7 +358,7 @@ def differing(stage, **values):
             setattr(session.get(Member, stage.member_ids[1]), name, one)
             setattr(session.get(Member, stage.member_ids[2]), name, other)
 
-    db.run(change, system_act(AT))
+    db.run(change, system_actor(AT))
 
 
 def refused(stage, sentence, **change):
@@ -418,7 +426,7 @@ def test_nor_before_a_carried_letter_is_out(lite):
     assert "1 sign-off, in its name of then" in words(
         db.read(
             lambda s, _a: signoff_member_merge.moving(s, twin_id=lite.member_ids[2]),
-            system_act(AT),
+            system_actor(AT),
         ).stays
     )
 
@@ -446,7 +454,7 @@ def test_what_was_shown_is_what_is_done(lite):
         member_id=lite.member_ids[2],
     )  # fmt: skip
     before = everything()
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(member_merge.merge, lite.staff, shown=shown, **ids(lite))
     assert everything() == before
 
@@ -456,16 +464,16 @@ def test_it_needs_a_proof_bound_to_the_pair_and_the_plan(lite):
     given = ids(lite)
 
     def with_proof(about, minutes=0):
-        proof = Proof(Permission.member_merge, about, AT - timedelta(minutes=minutes))
+        proof = StepUpProof(Permission.member_merge, about, AT - timedelta(minutes=minutes))
         return replace(lite.staff, proof=proof)
 
-    right = about_of(given["kept_id"], given["twin_id"], shown)
+    right = step_up_binding(given["kept_id"], given["twin_id"], shown)
     for act in (
         replace(lite.staff, proof=None),
-        with_proof(about_of(given["twin_id"], given["kept_id"], shown)),
-        with_proof(about_of(given["kept_id"], given["twin_id"], "another")),
+        with_proof(step_up_binding(given["twin_id"], given["kept_id"], shown)),
+        with_proof(step_up_binding(given["kept_id"], given["twin_id"], "another")),
         with_proof(right, minutes=6),
-        replace(lite.staff, proof=Proof(Permission.seat_manage, right, AT)),
+        replace(lite.staff, proof=StepUpProof(Permission.seat_manage, right, AT)),
     ):
         with pytest.raises(ProofNeeded):
             db.run(member_merge.merge, act, shown=shown, **given)
@@ -498,17 +506,17 @@ def test_a_vote_that_opens_at_that_moment_and_the_merge_take_turns(stage):
             ),
             lambda: db.run(member_merge.merge, stage.staff, shown=shown, **ids(stage)),
         )
-    assert not isinstance(opened, Refused), opened
+    assert not isinstance(opened, PortalError), opened
     roll = {
         one.member_id
         for one in db.read(
             lambda session, _act: tally.roll(session, opened.id),
-            system_act(AT),
+            system_actor(AT),
         )
     }
     twin = ids(stage)["twin_id"]
-    assert (twin in roll) == isinstance(merged, Refused)
-    assert (row_of(Merged, twin) is None) == isinstance(merged, Refused)
+    assert (twin in roll) == isinstance(merged, PortalError)
+    assert (row_of(Merged, twin) is None) == isinstance(merged, PortalError)
 
 
 # --- the same name, the same number ---------------------------------------------------------------
@@ -523,7 +531,7 @@ def test_the_same_number_is_refused_with_the_member_that_has_it(lite):
     with pytest.raises(members.Duplicate) as caught:
         db.run(members.create_member, lite.staff, row=row)
     assert caught.value.member_id == lite.member_ids[1]
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(members.create_member, lite.staff, row=replace(row, corporate_number="123"))
 
 

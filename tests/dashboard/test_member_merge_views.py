@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.usefixtures("inbox")
 
 @pytest.fixture
 def app(database, tmp_path):
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     app = small_app(tmp_path)
     db.run(members.set_association, act, **ASSOCIATION)
     person = db.run(
@@ -42,7 +42,7 @@ def pair(app):
 
 
 def manager_at(app, member, email="aya@mizuki.example"):
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person, act, email=email, name="水城 彩", language="en", password=PASSWORD
     )
@@ -82,7 +82,7 @@ def test_from_the_member_to_the_deed(app, staff, pair):
 
 def test_what_stands_against_it_is_said_and_no_button_is_there(staff, pair):
     kept, twin = pair
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
 
     def numbered(session, _act):
         from portal.members.models import Member
@@ -107,7 +107,9 @@ def test_what_stands_against_it_is_said_and_no_button_is_there(staff, pair):
 def shown_of(kept, twin):
     from portal.dashboard import member_merge
 
-    return db.read(member_merge.plan, system_act(datetime.now(UTC)), kept_id=kept.id, twin_id=twin.id).digest
+    return db.read(
+        member_merge.plan, system_actor(datetime.now(UTC)), kept_id=kept.id, twin_id=twin.id
+    ).digest
 
 
 def test_what_changed_meanwhile_is_shown_again(staff, pair):

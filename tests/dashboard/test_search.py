@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.i18n.messages import LANGUAGES
 from portal.core.ids import new_id
 from portal.core.normalization import stored
@@ -39,23 +39,23 @@ OWN = "ツグミ"
 class World:
     """Two members: what is ``mine`` has the word ツグミ in it, what is not has カナリア."""
 
-    staff: Act
-    mine: Act
-    other: Act
+    staff: Actor
+    mine: Actor
+    other: Actor
     campaign_id: str
     hidden_id: str
     letter_id: str
     issue_id: str
 
 
-def person(member_id: str | None, name: str, *roles: Role) -> Act:
+def person(member_id: str | None, name: str, *roles: Role) -> Actor:
     made = db.run(
-        identity.create_person, system_act(AT), email=f"{letters_alone()}@{'mine' if OWN in name else 'other'}.example",
+        identity.create_person, system_actor(AT), email=f"{letters_alone()}@{'mine' if OWN in name else 'other'}.example",
         name=name, language="en",
     )  # fmt: skip
     db.run(
         members.add_seat,
-        system_act(AT),
+        system_actor(AT),
         person_id=made.id,
         member_id=member_id,
         roles=roles,
@@ -68,7 +68,7 @@ def member_named(name: str, kana: str, slug: str) -> str:
     row = members.member_row(
         {"name_en": f"{slug} Inc.", "name_ja": name, "name_kana": kana, "slug": slug, "category": "games"}
     )
-    return db.run(members.create_member, system_act(AT), row=row).id
+    return db.run(members.create_member, system_actor(AT), row=row).id
 
 
 def set_world() -> World:
@@ -164,7 +164,7 @@ def world(database) -> World:
     return set_world()
 
 
-def found(act: Act, text: str, kind: Kind | None = None) -> dict[str, int]:
+def found(act: Actor, text: str, kind: Kind | None = None) -> dict[str, int]:
     results = db.read(search.search, act, text=text, kind=kind)
     return {group.kind.value: group.found for group in results.groups}
 
@@ -342,7 +342,7 @@ def on_pages(app) -> World:
     return set_world()
 
 
-def seated(app: Flask, act: Act):
+def seated(app: Flask, act: Actor):
     """A browser of somebody who has a seat."""
     seats = db.read(lambda s, _a: members.seats_of(s, act.person_id), act)
     return client_for(app, act.person_id, seats[0].id)

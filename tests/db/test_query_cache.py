@@ -13,7 +13,7 @@ from tests.bench.query_counter import counting
 from tests.conftest import ON_POSTGRES, make_act
 
 
-@db.once
+@db.cached_query
 def names(session):
     return sorted(session.scalars(sa.select(Person.name)))
 
@@ -99,7 +99,7 @@ def test_no_more_than_so_many_answers_are_kept(elsewhere, monkeypatch):
 
 def test_what_is_remembered_may_not_ask_for_the_time(database):
     with pytest.raises(RuntimeError, match="depend on the time"):
-        page(db.once(db.time_of))
+        page(db.cached_query(db.time_of))
     assert page(lambda session: (names(session), db.time_of(session)))
 
 

@@ -9,13 +9,13 @@ from sqlalchemy.exc import DBAPIError, IntegrityError
 
 from portal import db
 from portal.audit.models import LogHead, LogNode
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Unreachable
 from portal.notifications import outbox
 from portal.notifications.models import Message
 from tests.conftest import ON_POSTGRES
 
-ACT = system_act(datetime(2026, 12, 25, tzinfo=UTC))
+ACT = system_actor(datetime(2026, 12, 25, tzinfo=UTC))
 ODD = "100% 'it' \\ ? :name %(name)s 連署"
 
 

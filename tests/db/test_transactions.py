@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.orm import Mapped, Session, mapped_column
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.ids import new_id
 from tests.application.rows import insert
@@ -62,11 +62,11 @@ def names(session: Session, _act):
 
 
 def run(use_case, **kw):
-    return db.run(use_case, system_act(AT), **kw)
+    return db.run(use_case, system_actor(AT), **kw)
 
 
 def read(query, **kw):
-    return db.read(query, system_act(AT), **kw)
+    return db.read(query, system_actor(AT), **kw)
 
 
 def test_what_a_use_case_does_is_committed(things):
@@ -199,7 +199,7 @@ def test_foreign_keys_hold(database):
 
 
 def test_only_a_reading_remembers_and_only_while_it_lasts(database):
-    @db.once
+    @db.cached_query
     def people(session):
         return session.scalars(sa.text("SELECT id FROM person")).all()
 

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 from deploy.loopback import wait
 from portal import db
 from portal.cli.auditor import EVIDENCE, IN_PART, role_sql
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Busy, Conflict, Unreachable
 from portal.models import load_models
 from tests.application.rows import insert
@@ -173,9 +173,9 @@ def _idles(session, _act):
 def test_nothing_goes_on_without_an_end(hasty, use_case, way):
     begun = time.monotonic()
     with pytest.raises(Busy, match="nothing is lost"):
-        way(use_case, system_act(AT))
+        way(use_case, system_actor(AT))
     assert time.monotonic() - begun < 3
-    assert way(lambda session, _act: session.scalar(sa.text("SELECT 1")), system_act(AT)) == 1
+    assert way(lambda session, _act: session.scalar(sa.text("SELECT 1")), system_actor(AT)) == 1
 
 
 @contextmanager
@@ -212,7 +212,7 @@ def test_a_database_that_is_gone_is_said_to_be_gone(postgres_cluster, way):
         database = db.Database(url)
         db.use(database)
         with pytest.raises(Unreachable, match="does not answer"):
-            way(is_ended, system_act(datetime.now(UTC)))
+            way(is_ended, system_actor(datetime.now(UTC)))
         database.dispose()
     db.use(None)
 
@@ -227,7 +227,7 @@ def test_nobody_waits_for_a_lock_without_an_end(hasty):
     asked = sa.text("SELECT pg_advisory_xact_lock(hashtextextended('it', 0))")
     for waits in (_it_in_turn, lambda session, _act: session.execute(asked)):
         with _somebody_has_it(hasty, 10), pytest.raises(Busy):
-            db.run(waits, system_act(AT))
+            db.run(waits, system_actor(AT))
 
 
 @pytest.mark.postgres
@@ -237,7 +237,7 @@ def test_a_turn_is_waited_for_longer_than_a_lock(postgres_cluster):
     db.use(database)
     try:
         with _somebody_has_it(database, 1.3):
-            assert db.run(_it_in_turn, system_act(AT)) == "1s"  # and for all else as before
+            assert db.run(_it_in_turn, system_actor(AT)) == "1s"  # and for all else as before
     finally:
         db.use(None)
         database.dispose()
@@ -320,7 +320,7 @@ def test_a_copy_fails_in_the_same_words_as_any_statement(database):
         copy(session, act, [1])
 
     with pytest.raises(Conflict):
-        db.run(copy, system_act(AT), [1, 1])
+        db.run(copy, system_actor(AT), [1, 1])
     with pytest.raises(Unreachable):
-        db.run(is_ended, system_act(AT))
-    db.run(copy, system_act(AT), [1])
+        db.run(is_ended, system_actor(AT))
+    db.run(copy, system_actor(AT), [1])

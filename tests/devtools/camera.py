@@ -8,7 +8,7 @@ from typing import Any
 
 from PIL import Image
 
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from tests.journeys.people import Person
 from tests.support.servers import ROOT
 
@@ -198,4 +198,4 @@ def speak(person: Person, code: str) -> None:
         person.page.goto(person.home + "/verify")
         with person.page.expect_navigation():
             person.page.locator(f'button[name="language"][value="{code}"]').click()
-    person.said = str if code == "en" else lambda english: say(english).render(code)
+    person.said = str if code == "en" else lambda english: msg(english).render(code)

@@ -24,7 +24,7 @@ from babel.messages.pofile import read_po, write_po
 from portal.config import ROOT
 
 FOLDER = ROOT / "portal" / "translations"
-KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "say": (1,), "say_n": (1, 2), "ReceiptPhrase": (1,)}
+KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "msg": (1,), "msg_plural": (1, 2), "ReceiptPhrase": (1,)}
 _PLACES = re.compile(r"%(?:\((\w+)\))?[sd]")
 
 

@@ -15,7 +15,7 @@ from flask import Flask
 from lxml import etree
 
 from portal import db
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.drafting import service as drafting
 from portal.drafting.text.document import Block, BlockKind, Document, Section, problems
 from portal.drafting.text.markup import SpanKind, spans
@@ -175,7 +175,7 @@ def test_what_cannot_be_printed_is_kept_and_named_with_its_place(app: Flask, sta
     for n, (name, (_, why)) in enumerate(REFUSED.items(), 1):
         assert why in found[f"en/standing/p{n}"], name
         assert f"{found[f'en/standing/p{n}']}" in shown, name
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         stage.publish("Hostile.")
 
 

@@ -4,7 +4,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
@@ -65,7 +65,7 @@ def test_a_save_that_changes_nothing_keeps_the_version(lite):
     text = copy_of(lite)["en"].text
     save(lite, {"en": 99, "ja": 99}, en=text.replace("\n", "\r\n"))
     assert copy_of(lite)["en"].version == 1
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         save(lite, en="x" * 200_001)
 
 
@@ -120,16 +120,16 @@ def test_publishing_is_refused_where_the_text_moved_or_is_not_fit(lite):
 
     with pytest.raises(Conflict, match="Nothing has changed"):
         publish()
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         publish(note=" ")
     save(lite, en=copy_of(lite)["en"].text.replace("{#law}", "{#lex}"))
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         publish()
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         publish(versions={code: one.version for code, one in copy_of(lite).items()})
     assert caught.value.problems[0].where == "ja"
     save(lite, en="nonsense")
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         db.read(drafting.draft, lite.staff, letter_id=lite.letter_id)
     assert caught.value.problems[0].where == "en/line 1"
 
@@ -192,7 +192,7 @@ def test_an_abandoned_letter_rests(lite):
 
 
 def test_a_bad_brief_makes_no_letter(lite):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(drafting.create_letter, lite.staff, campaign_id=lite.campaign_id, brief={"languages": ["en"]})
     brief = db.read(drafting.letter, lite.staff, letter_id=lite.letter_id).brief
     with pytest.raises(NotFound):

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.drafting.visibility import SHARING, Audience, SharedWhen, Sharing, Written, at_first, readable
 
 MEMBERS = ("one", "other", None)
@@ -48,6 +48,6 @@ def test_how_something_new_is_shared(audience, when, by_staff, sharing):
 
 
 def test_what_is_for_the_secretariat_stays_there():
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         at_first(Audience.participants, SharedWhen.nobody, by_staff=False)
     assert SHARING[Sharing.staff] == frozenset()

@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import read_toml
 from portal.drafting.composition.missing_exhibits import described
@@ -30,7 +30,7 @@ def compose(stage, change=lambda brief: brief):
     def write(session, act):
         names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
         members.set_association(
-            session, system_act(act.at), names=names, code="FCA", address={}, contact="a@alliance.example"
+            session, system_actor(act.at), names=names, code="FCA", address={}, contact="a@alliance.example"
         )
         brief = change(read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode()))
         return drafting.create_letter(session, act, campaign_id=stage.campaign_id, brief=brief)
@@ -68,7 +68,7 @@ def test_an_exhibit_gets_the_number_under_which_the_letter_names_it(stage, files
     made = add(stage, files, number=3)
     assert made.number == 3
     assert waiting(stage) == [1, 2, 4]
-    with pytest.raises(Invalid, match="needs correcting") as refused:
+    with pytest.raises(ValidationError, match="needs correcting") as refused:
         add(stage, files, number=3, data=b"another")
     assert "entered exhibit 3 meanwhile" in refused.value.problems[0].sentence.render("en")
     assert add(stage, files, number=3) == made  # the same once more: a form that was sent twice
@@ -76,7 +76,7 @@ def test_an_exhibit_gets_the_number_under_which_the_letter_names_it(stage, files
 
 
 def test_a_brief_that_knows_the_file_takes_no_other(stage, files):
-    with pytest.raises(Invalid) as refused:
+    with pytest.raises(ValidationError) as refused:
         add(stage, files, sha256=digest_bytes(b"the capture"))
     assert [problem.where for problem in refused.value.problems] == ["file"]
     assert add(stage, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.evidence import service as evidence
 from portal.lib.storage.backend import Folder
 from portal.lib.storage.store import FileStore
@@ -112,7 +112,7 @@ def test_exhibits_are_numbered_and_stay(stage, files):
 )
 def test_what_is_not_whole_is_refused(database, files, changes):
     stage = set_stage()
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         add(stage, files, **changes)
     assert db.read(lambda s, _a: evidence.exhibits(s, stage.campaign_id), stage.staff) == ()
 

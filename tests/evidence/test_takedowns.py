@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.errors import Invalid, NotFound
+from portal.core.errors import NotFound, ValidationError
 from portal.evidence import service as evidence
 from portal.evidence import takedown_formats, takedowns
 from portal.lib.storage.backend import Folder
@@ -148,7 +148,7 @@ def test_what_cannot_be_said_is_refused_line_by_line(database, files):
     sent = stage.give(stage.one, MIST, SALT, replace(SALT, kind=Kind.tv), hidden)
     stage.give(stage.other, MIST, ROCKET)  # also lists the first: not settled
     one = exhibit(stage, files, "動画", "https://x.example/1")
-    with pytest.raises(Invalid) as refused:
+    with pytest.raises(ValidationError) as refused:
         notice(stage, stage.staff, sent.id, {one.id: f"{ROCKET.title}\n塩の道\n夜の市\n{MIST.title}\n99"})
     said = [str(problem.sentence) for problem in refused.value.problems]
     for words, sentence in zip(
@@ -156,7 +156,7 @@ def test_what_cannot_be_said_is_refused_line_by_line(database, files):
         said, strict=True,
     ):  # fmt: skip
         assert words in sentence
-    with pytest.raises(Invalid) as refused:
+    with pytest.raises(ValidationError) as refused:
         notice(stage, stage.staff, sent.id, {one.id: " \n", "0" * 32: "塩の道"})
     assert "at least one work" in str(refused.value.problems[0].sentence)
     assert "夜の市" in notice(stage, stage.one, sent.id, {one.id: "夜の市"})  # its own to publish
@@ -171,7 +171,7 @@ def test_a_notice_names_no_work_that_is_found_to_be_another_s(database, files):
     one = exhibit(stage, files, "動画", "https://x.example/1")
 
     def refused(numbers="1 2 3") -> list[str]:
-        with pytest.raises(Invalid) as error:
+        with pytest.raises(ValidationError) as error:
             notice(stage, stage.one, sent.id, {one.id: numbers.replace(" ", "\n")})
         return [str(problem.sentence) for problem in error.value.problems]
 

@@ -12,12 +12,12 @@ from portal import db
 from portal.app import create_app
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from portal.drafting.composition.brief import Brief, read_toml
 from portal.drafting.wizard import examples
 from portal.identity import service as identity
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.notifications import mailer
 from portal.rehearsal import scenario
@@ -64,23 +64,23 @@ def portal_of(environment: Mapping[str, str]) -> Iterator[Flask]:
         database.dispose()
 
 
-def acting(who: Seated) -> Act:
+def acting(who: Seated) -> Actor:
     """An act of theirs, now, proven for whatever it is."""
     now = datetime.now(UTC)
     return scenario.acting(
-        db.read(lambda session, _act: members.seat(session, who.seat_id), system_act(now)), now
+        db.read(lambda session, _act: members.seat(session, who.seat_id), system_actor(now)), now
     )
 
 
 def assemble(
-    house: House, *, companies: int, letters: int = 0, works: Callable[[int], str] = WORKS.format
+    house: Installation, *, companies: int, letters: int = 0, works: Callable[[int], str] = WORKS.format
 ) -> Coalition:
     """An association, its *companies*, an open vote of all; and *letters* of the first three that wait to be issued.
 
     *works* gives the list of the company with a number, as CSV.
     """
     now = datetime.now(UTC)
-    system = system_act(now - timedelta(days=2))
+    system = system_actor(now - timedelta(days=2))
     scenario.set_up_association(system, house, example_association()["association"])
     roles = [Role.case_manager, Role.counsel, Role.administrator]
     staff = _seat(system, None, "staff", roles)
@@ -100,7 +100,7 @@ def assemble(
     return Coalition(_seated(staff), [_seated(one) for one in seats], vote.id, waiting)
 
 
-def _seat(act: Act, member_id: str | None, name: str, roles: Sequence[Role]) -> members.SeatView:
+def _seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> members.SeatView:
     person = db.run(
         identity.create_person, act, email=f"{name}@faults.example", name=f"Person {name}", language="en"
     )
@@ -116,7 +116,7 @@ def _seat(act: Act, member_id: str | None, name: str, roles: Sequence[Role]) -> 
     )
 
 
-def _company(staff: Act, number: int) -> members.SeatView:
+def _company(staff: Actor, number: int) -> members.SeatView:
     row = members.MemberRow(
         names={"en": f"Company {number}, Inc.", "ja": f"株式会社第{number}社"}, reading="ダイ", category="anime",
         slug=f"company-{number}", contact_email=f"legal{number}@faults.example",
@@ -130,7 +130,7 @@ def _vote(
     seats: Sequence[members.SeatView],
     facts: Brief,
     now: datetime,
-    house: House,
+    house: Installation,
     works: Callable[[int], str],
 ) -> signoffs.RoundView:
     """A campaign of these companies, with their works, whose draft is voted on."""

@@ -25,7 +25,7 @@ from flask import has_request_context
 
 from portal import db
 from portal.config import ROOT
-from portal.core.errors import Refused
+from portal.core.errors import PortalError
 from portal.db import transactions
 from tests.faults.failure_injection import BROKEN, between, fail
 from tests.support import db_snapshots
@@ -156,7 +156,7 @@ class Campaign:
         with self._twin_in_use:
             db_snapshots.copy_all(db.current(), self.twin)
             before = digests(self.twin)
-            with suppress(Refused):
+            with suppress(PortalError):
                 while self._attempt(Attempt(name, self.twin), do)[0] not in {"COMMIT", ""}:
                     pass
             self._require(digests(self.twin) == before, name, "rows were changed")

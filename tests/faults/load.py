@@ -26,7 +26,7 @@ from pathlib import Path
 from deploy.loopback import Topology, wait
 from portal import db
 from portal.config import ROOT
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.notifications import outbox
 from tests.faults.clients import Browser, hidden_fields
 from tests.faults.coalition import assemble, at_a_node
@@ -98,7 +98,7 @@ def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
         return Measured(time.monotonic() - begun, list(work.seconds))
 
     def waiting() -> int:
-        return db.read(outbox.backlog, system_act(datetime.now(UTC))).waiting
+        return db.read(outbox.backlog, system_actor(datetime.now(UTC))).waiting
 
     people.visits = True  # first: later each company has hundreds of answers, and its page reads them all
     with people.working() as work:

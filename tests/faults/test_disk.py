@@ -11,7 +11,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit import integrity
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.letters import service as letters
 from tests.faults import disks
 from tests.faults.disks import BROKEN, FULL, KEEPING, WRITING, Browser, Place, Work
@@ -45,7 +45,9 @@ def staff(place: Place) -> Browser:
 def letter(place: Place) -> bytes:
     """The letter as it was sent."""
     files = place.app.extensions["rensho-house"].files
-    digests = db.read(lambda session, _act: letters.registered_files(session), system_act(datetime.now(UTC)))
+    digests = db.read(
+        lambda session, _act: letters.registered_files(session), system_actor(datetime.now(UTC))
+    )
     return next(data for data in map(files.get, digests) if data.startswith(b"%PDF"))
 
 
@@ -64,7 +66,7 @@ def is_whole(place: Place, work: Work) -> None:
     assert [title for title in work.kept if there[title] != 1] == []
     assert [title for title in work.not_kept if title in there] == []
     key = place.app.extensions["rensho-log-key"]
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     assert db.read(lambda session, _act: integrity.check(session, key), act).is_sound
     with place.database.read.connect() as connection:
         assert connection.scalar(sa.text("PRAGMA integrity_check")) == "ok"

@@ -12,11 +12,11 @@ import pytest
 
 from portal import db
 from portal.api.webhooks import delivery
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.identity import service as identity
 from portal.identity.sso import discovery
-from portal.identity.sso.errors import NotBelieved
+from portal.identity.sso.errors import OidcError
 from portal.jobs.worker import Worker
 from portal.letters.seal import timestamps
 from portal.lib import http_client
@@ -93,8 +93,8 @@ class Webhook(Neighbour):
 
     def begin(self, port):
         self.secret = registered(f"https://localhost:{port}/hook", "letters:")
-        db.run(write, system_act(NOW))
-        db.run(delivery.queue_calls, system_act(NOW))
+        db.run(write, system_actor(NOW))
+        db.run(delivery.queue_calls, system_actor(NOW))
 
     def try_it(self, at):
         with pytest.MonkeyPatch.context() as patch:
@@ -153,10 +153,10 @@ class SignIn(Neighbour):
         discovery._kept.pop(f"{self.server.issuer}/jwks", None)
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(discovery, "SECONDS", self.limit / 2)
-            with pytest.raises(NotBelieved, match="no whole answer"):
+            with pytest.raises(OidcError, match="no whole answer"):
                 self.world.back(self.on_the_way)
             discovery.forget()
-            with pytest.raises(NotBelieved, match="no whole answer"):
+            with pytest.raises(OidcError, match="no whole answer"):
                 self.world.begin()
         assert counts() == self.world.before
 
@@ -231,7 +231,7 @@ def test_a_call_has_one_time_out_for_all_of_it(tmp_path, monkeypatch):
                 "GET",
                 f"https://localhost:{door.port}/",
                 headers={},
-                reach=http_client.Reach(loopback=True),
+                reach=http_client.EgressPolicy(loopback=True),
                 seconds=2,
             )
         assert time.monotonic() - begun < 3.2

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
@@ -99,7 +99,7 @@ def test_the_campaign_over_all_use_cases_notices_a_flaw(sqlite_database, request
     campaign = Campaign(ledger, _postgres(request))
     campaign.needs_twin = flaw is None
     with campaign.standing_in():
-        db.run(use_case, system_act(datetime.now(UTC)))
+        db.run(use_case, system_actor(datetime.now(UTC)))
     campaign.twin.dispose()
     if flaw:
         assert told in str(ledger.failed("violations"))

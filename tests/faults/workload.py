@@ -23,11 +23,11 @@ from deploy.loopback import Topology, free_port, wait
 from portal import db
 from portal.audit import integrity, log
 from portal.audit.signed_note import open_checkpoint
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Busy
 from portal.core.ids import new_id
 from portal.letters import service as letters
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from tests.faults.clients import Browser, Signatory, Unacknowledged, cookie_for, issue
 from tests.faults.coalition import Coalition
 from tests.support.sessions import next_code
@@ -273,7 +273,9 @@ def finish(app: Flask) -> None:
 
 
 def _editions(app: Flask) -> list[bytes]:
-    digests = db.read(lambda session, _act: letters.registered_files(session), system_act(datetime.now(UTC)))
+    digests = db.read(
+        lambda session, _act: letters.registered_files(session), system_actor(datetime.now(UTC))
+    )
     return [data for data in map(app.extensions["rensho-house"].files.get, digests) if data[:4] == b"%PDF"]
 
 
@@ -302,7 +304,7 @@ def mail_server() -> Iterator[tuple[str, Counter[str]]]:
 
 def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -> Count:
     """Compare what was acknowledged with what there is, and with the messages that *arrived*; after `finish`."""
-    house: House = app.extensions["rensho-house"]
+    house: Installation = app.extensions["rensho-house"]
     lost, doubled, broken = list[str](), list[str](), list[str]()
     with db.current().read.connect() as connection:
 
@@ -338,14 +340,14 @@ def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -
     numbers = sorted(int(reference.rsplit("-", 1)[1]) for *_, reference in issues)
     if numbers != list(range(1, len(issues) + 1)):
         broken.append(f"letters have the numbers {numbers}")
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     wanted = db.read(lambda session, _act: list(letters.registered_files(session)), act)
     lost += [f"file {digest}" for digest in wanted if not house.files.sound(digest)]
     broken += db.read(partial(_faults, house=house, work=work), act)
     return Count(tuple(lost), tuple(doubled), tuple(broken), len(arrived), arrived.total() - len(arrived))
 
 
-def _faults(session: sa.orm.Session, _act: object, *, house: House, work: Work) -> list[str]:
+def _faults(session: sa.orm.Session, _act: object, *, house: Installation, work: Work) -> list[str]:
     """What is wrong with the log; and checkpoints that somebody read and that it does not continue."""
     found = [str(one) for one in integrity.check(session, house.log_key).problems]
     size = log.size(session)

@@ -21,7 +21,7 @@ from werkzeug.exceptions import HTTPException
 from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from tests.application.access import walk
 from tests.application.access.bodies import body_for
 from tests.application.access.world import MEMBERS_ALONE, NOTHING, STAFF_ALONE, World
@@ -105,14 +105,15 @@ class Ground:
 
         def token(days_ago: int, *, client: bool = False) -> tokens.Made:
             act = replace(
-                system_act(now - timedelta(days=days_ago)), person_id=self.made.personas["auditor"].person_id
+                system_actor(now - timedelta(days=days_ago)),
+                person_id=self.made.personas["auditor"].person_id,
             )
             return db.run(
                 tokens.create, act, name="Odd", valid_for=timedelta(days=9), scopes=list(Scope), client=client
             )
 
         good, revoked = token(0), token(0)
-        db.run(tokens.revoke, system_act(now), token_id=revoked.id)
+        db.run(tokens.revoke, system_actor(now), token_id=revoked.id)
         return [one.secret for one in (good, good, token(10), token(0, client=True), revoked)]
 
     @cached_property

@@ -6,12 +6,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.identity import service as identity
 from tests.fuzz.error_pages import kept
 
 
-def test_what_is_written_is_noticed_and_taken_back(database: db.Database, staff: Act) -> None:
+def test_what_is_written_is_noticed_and_taken_back(database: db.Database, staff: Actor) -> None:
     def make(name: str) -> None:
         db.run(identity.create_person, staff, email=f"{name}@company.example", name=name, language="en")
 

@@ -12,14 +12,14 @@ from markupsafe import escape
 from werkzeug.test import EnvironBuilder, run_wsgi_app
 
 from portal import db
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.drafting.composition.brief import read_toml
-from portal.drafting.docx.char_stream import By, by_of
+from portal.drafting.docx.char_stream import ChangeAuthor, by_of
 from portal.drafting.wizard.fields import changed_rows
 from portal.identity.mfa import passkeys
 from portal.signoffs.forms.opening import _parsed
 from portal.signoffs.quorum.rules import parse_rule
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.jinja import filters
 from portal.web.parameters import name_sent
 from portal.works.fields import cell_parsers
@@ -51,7 +51,7 @@ def plain(database, tmp_path) -> Flask:
     ids=["a list for a word", "deep rule", "deep JSON", "half a pair", "deep brief", "long number"],
 )
 def test_what_cannot_be_read_is_refused_with_a_sentence(read, text):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         read(text)
 
 
@@ -72,7 +72,7 @@ def test_a_change_in_a_word_file_may_have_been_made_at_no_time():
     element = {"{http://schemas.openxmlformats.org/wordprocessingml/2006/main}author": "Ren Aoki"}
     for at in ("0001-01-01T00:00:00+09:00", "9999-12-31T23:59:59"):
         element["{http://schemas.openxmlformats.org/wordprocessingml/2006/main}date"] = at
-        assert by_of(element) == By("Ren Aoki", None)
+        assert by_of(element) == ChangeAuthor("Ren Aoki", None)
 
 
 def test_a_row_of_a_brief_that_no_list_has():
@@ -150,7 +150,7 @@ def test_a_table_that_is_no_ascii_and_a_form_without_its_key(site):  # noqa: F81
 def test_an_error_after_the_act_does_not_deny_the_act(plain, acts, said):
     def breaks():
         if acts:
-            db.run(lambda _session, _act: None, current_act())
+            db.run(lambda _session, _act: None, current_actor())
         raise RuntimeError
 
     breaks.access, plain.testing = "public", False

@@ -6,8 +6,8 @@ import re
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
@@ -92,7 +92,7 @@ def test_a_refusal_that_has_a_page_of_its_own(app, monkeypatch):
     client = japanese(app, stage.asked)
 
     def refuse(*_args, **_kw):
-        raise Invalid([Problem("reason", say("Please fill this in."))])
+        raise ValidationError([FieldError("reason", msg("Please fill this in."))])
 
     monkeypatch.setattr("portal.campaigns.service.answer", refuse)
     home = f"/campaigns/{stage.campaign_id}"

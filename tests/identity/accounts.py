@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Act, Proof, system_act
+from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -30,8 +30,8 @@ PASSWORD = "four ginkgo leaves on my desk"
 NEW = "seven crows above the harbour"
 
 
-def now() -> Act:
-    return system_act(datetime.now(UTC))
+def now() -> Actor:
+    return system_actor(datetime.now(UTC))
 
 
 def person(email: str = "aya@mizuki.example", name: str = "水城 彩", password: str | None = PASSWORD) -> Any:
@@ -44,10 +44,10 @@ def staff(email: str, *roles: Role) -> tuple[Any, Any]:
     return who, db.run(members.add_seat, now(), person_id=who.id, member_id=None, roles=roles)
 
 
-def proven(who: Any, *roles: Role, at: datetime | None = None) -> Act:
+def proven(who: Any, *roles: Role, at: datetime | None = None) -> Actor:
     """An act of *who*, with a proof of everything."""
     act = make_act(*roles, person_id=who.id, at=at)
-    return Act(**{**act.__dict__, "proof": Proof(None, "", act.at, two_factors(act.at)[:1])})
+    return Actor(**{**act.__dict__, "proof": StepUpProof(None, "", act.at, two_factors(act.at)[:1])})
 
 
 def work(app: Flask) -> None:
@@ -96,7 +96,7 @@ def do_jobs(at: datetime | None = None) -> None:
         )
         return [(row.id, row.payload) for row in rows]
 
-    act = system_act(at or datetime.now(UTC))
+    act = system_actor(at or datetime.now(UTC))
     for job_id, payload in db.read(due, act):
         identity.mail_link(act, payload)
         db.run(

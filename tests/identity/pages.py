@@ -14,7 +14,7 @@ from flask.testing import FlaskClient
 
 from portal import config, db
 from portal.app import create_app
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.identity import service as identity
 from portal.identity.mfa import totp
 from tests.letters.world import SECRET, keys
@@ -123,7 +123,7 @@ class Browser:
     def sign_in(self, email: str, password: str) -> None:
         """With the password, and the code of an app, which is given to whoever has none."""
         person = db.read(
-            lambda session, _act: identity.find_person(session, email), system_act(datetime.now(UTC))
+            lambda session, _act: identity.find_person(session, email), system_actor(datetime.now(UTC))
         )
         assert person is not None
         with_an_app(person.id)

@@ -7,8 +7,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import NotFound, ProofNeeded, TooMany
+from portal.core.actor import system_actor
+from portal.core.errors import NotFound, ProofNeeded, RateLimitExceeded
 from portal.core.permissions import Role
 from portal.identity import accounts
 from portal.identity import service as identity
@@ -182,7 +182,7 @@ def test_bad_addresses_are_refused_and_nothing_is_mailed(browser, bad):
 def test_many_addresses_are_too_many(who):
     for number in range(5):
         db.run(identity.ask_for_address, proven(who, Role.viewer), email=f"a{number}@yamazaki.example")
-    with pytest.raises(TooMany):
+    with pytest.raises(RateLimitExceeded):
         db.run(identity.ask_for_address, proven(who, Role.viewer), email="b@yamazaki.example")
     with pytest.raises(ProofNeeded):
         db.run(identity.ask_for_address, make_act(Role.viewer, person_id=who.id, proof=None), email=OTHER)
@@ -308,7 +308,7 @@ def test_a_job_done_twice_mails_once(app, who):
 
     for _ in range(2):
         identity.mail_link(
-            system_act(datetime.now(UTC)), json.loads(payload) if isinstance(payload, str) else payload
+            system_actor(datetime.now(UTC)), json.loads(payload) if isinstance(payload, str) else payload
         )
     assert len(mails("reset")) == 1
     assert password_reset.MOST_MAILS == 3

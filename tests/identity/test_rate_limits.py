@@ -12,8 +12,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import TooMany
+from portal.core.actor import system_actor
+from portal.core.errors import RateLimitExceeded
 from portal.identity import rate_limits
 from portal.identity.models import Throttle
 from portal.identity.rate_limits import (
@@ -35,8 +35,8 @@ LIMIT = Limit("t", ("a",), free=3)
 
 def enter(at=AT, limit=LIMIT) -> bool:
     try:
-        db.run(rate_limits.enter, system_act(at), limits=(limit,))
-    except TooMany:
+        db.run(rate_limits.enter, system_actor(at), limits=(limit,))
+    except RateLimitExceeded:
         return False
     return True
 
@@ -67,15 +67,15 @@ def test_the_window_starts_anew(database):
 def test_success_forgets(database):
     for _ in range(3):
         enter()
-    db.run(rate_limits.succeeded, system_act(AT), limits=(LIMIT,))
+    db.run(rate_limits.succeeded, system_actor(AT), limits=(LIMIT,))
     assert enter()
 
 
 def test_success_frees_one_attempt_of_a_wider_limit(database):
     wide = Limit("wide", ("x",), free=2)
     for _ in range(10):
-        db.run(rate_limits.enter, system_act(AT), limits=(LIMIT, wide))
-        db.run(rate_limits.succeeded, system_act(AT), limits=(LIMIT, wide))
+        db.run(rate_limits.enter, system_actor(AT), limits=(LIMIT, wide))
+        db.run(rate_limits.succeeded, system_actor(AT), limits=(LIMIT, wide))
 
 
 def test_an_account_of_ones_own_does_not_buy_guesses(database):
@@ -85,12 +85,12 @@ def test_an_account_of_ones_own_does_not_buy_guesses(database):
     for number in range(40):
         try:
             if number % 2:
-                db.run(rate_limits.enter, system_act(at), limits=(Limit("own", ("o",), 3), wide))
-                db.run(rate_limits.succeeded, system_act(at), limits=(Limit("own", ("o",), 3), wide))
+                db.run(rate_limits.enter, system_actor(at), limits=(Limit("own", ("o",), 3), wide))
+                db.run(rate_limits.succeeded, system_actor(at), limits=(Limit("own", ("o",), 3), wide))
             else:
-                db.run(rate_limits.enter, system_act(at), limits=(Limit("t", (str(number),), 3), wide))
+                db.run(rate_limits.enter, system_actor(at), limits=(Limit("t", (str(number),), 3), wide))
                 wrong += 1
-        except TooMany:
+        except RateLimitExceeded:
             continue
     assert wrong == 3
 
@@ -143,8 +143,8 @@ def test_keys_tell_nobody_who_tried():
 def at_door(name, address="192.0.2.7", at=AT, **given):
     counted = limits(name, make_act(at=at, address=address), **given)
     try:
-        db.run(rate_limits.enter, system_act(at), limits=counted)
-    except TooMany as error:
+        db.run(rate_limits.enter, system_actor(at), limits=counted)
+    except RateLimitExceeded as error:
         return error.wait
     return None
 
@@ -201,7 +201,7 @@ def test_an_office_behind_one_address_works_on(database):
             assert at_door("sign-in", account=account) is None
         assert at_door("sign-in", account=account) is None
         counted = limits("sign-in", make_act(at=AT, address="192.0.2.7"), account=account)
-        db.run(rate_limits.succeeded, system_act(AT), limits=counted)
+        db.run(rate_limits.succeeded, system_actor(AT), limits=counted)
     assert at_door("sign-in", account="30@mizuki.example") is None
 
 
@@ -217,29 +217,31 @@ def test_a_clock_that_is_put_back_keeps_nobody_out(database, back):
 def test_the_wait_is_told_in_whole_seconds_that_suffice(database):
     for _ in range(4):
         enter()
-    with pytest.raises(TooMany) as refusal:
-        db.run(rate_limits.enter, system_act(AT + timedelta(seconds=0.4)), limits=(LIMIT,))
+    with pytest.raises(RateLimitExceeded) as refusal:
+        db.run(rate_limits.enter, system_actor(AT + timedelta(seconds=0.4)), limits=(LIMIT,))
     assert refusal.value.wait == timedelta(seconds=1)
     assert enter(AT + timedelta(seconds=0.4) + refusal.value.wait)
 
 
 def test_looking_counts_nothing(database):
     for _ in range(10):
-        db.read(rate_limits.check, system_act(AT), limits=(LIMIT,))
+        db.read(rate_limits.check, system_actor(AT), limits=(LIMIT,))
     assert [enter() for _ in range(4)] == [True, True, True, False]
-    with pytest.raises(TooMany):
-        db.read(rate_limits.check, system_act(AT), limits=(LIMIT,))
+    with pytest.raises(RateLimitExceeded):
+        db.read(rate_limits.check, system_actor(AT), limits=(LIMIT,))
 
 
 def test_what_no_window_reaches_is_swept(database):
     enter()
     enter(AT + timedelta(hours=1), Limit("t", ("b",), 3))
-    assert db.run(rate_limits.sweep, system_act(AT + LONGEST_WINDOW + LONGEST_WAIT)) == 0
+    assert db.run(rate_limits.sweep, system_actor(AT + LONGEST_WINDOW + LONGEST_WAIT)) == 0
     assert (
-        db.run(rate_limits.sweep, system_act(AT + LONGEST_WINDOW + LONGEST_WAIT + timedelta(seconds=1))) == 1
+        db.run(rate_limits.sweep, system_actor(AT + LONGEST_WINDOW + LONGEST_WAIT + timedelta(seconds=1)))
+        == 1
     )
     assert (
-        db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(Throttle)), system_act(AT)) == 1
+        db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(Throttle)), system_actor(AT))
+        == 1
     )
 
 

@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy import select
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, TooMany
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, NotFound, RateLimitExceeded, ValidationError
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity import sessions
@@ -26,12 +26,17 @@ def stranger(at=AT, address="192.0.2.7"):
 
 def person(email="aya@mizuki.example", password=PASSWORD):
     return db.run(
-        identity.create_person, system_act(AT), email=email, name="水城 彩", language="ja", password=password
+        identity.create_person,
+        system_actor(AT),
+        email=email,
+        name="水城 彩",
+        language="ja",
+        password=password,
     )
 
 
 def load(token, at=AT):
-    return db.read(lambda session, act: identity.load_session(session, token, at), system_act(at))
+    return db.read(lambda session, act: identity.load_session(session, token, at), system_actor(at))
 
 
 def act_of(view, at=AT):
@@ -61,8 +66,8 @@ def test_an_account_is_made_once(database):
 )
 def test_bad_accounts_are_refused_with_the_field(database, values, where):
     good = {"email": "a@b.example", "name": "A", "language": "en", "password": PASSWORD}
-    with pytest.raises(Invalid) as refusal:
-        db.run(identity.create_person, system_act(AT), **{**good, **values})
+    with pytest.raises(ValidationError) as refusal:
+        db.run(identity.create_person, system_actor(AT), **{**good, **values})
     assert [problem.where for problem in refusal.value.problems] == [where]
 
 
@@ -81,7 +86,9 @@ def test_every_wrong_sign_in_has_the_same_answer(database):
     person()
     view = person("off@mizuki.example")
     person("invited@mizuki.example", password=None)
-    db.run(lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_act(AT))
+    db.run(
+        lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_actor(AT)
+    )
     sentences = set()
     for number, (email, password) in enumerate(
         [
@@ -104,9 +111,9 @@ def test_guessing_is_slowed_down_for_known_and_unknown_alike(database, email):
     for _ in range(5):
         with pytest.raises(Forbidden):
             sign_in(email=email, password="wrong")
-    with pytest.raises(TooMany):
+    with pytest.raises(RateLimitExceeded):
         sign_in(email=email, password="wrong")
-    with pytest.raises(TooMany):
+    with pytest.raises(RateLimitExceeded):
         sign_in(email=email, password=PASSWORD)
 
 
@@ -115,7 +122,7 @@ def test_an_attacker_elsewhere_shuts_nobody_out(database):
     for _ in range(5):
         with pytest.raises(Forbidden):
             sign_in(password="wrong", address="203.0.113.9")
-    with pytest.raises(TooMany):
+    with pytest.raises(RateLimitExceeded):
         sign_in(address="203.0.113.9")
     assert sign_in(address="192.0.2.7")
 
@@ -125,7 +132,7 @@ def test_many_accounts_from_one_address_are_slowed_down(database, monkeypatch):
     for number in range(50):
         with pytest.raises(Forbidden):
             sign_in(email=f"n{number}@mizuki.example", password="wrong")
-    with pytest.raises(TooMany):
+    with pytest.raises(RateLimitExceeded):
         sign_in(email="one-more@mizuki.example", password="wrong")
 
 
@@ -173,14 +180,16 @@ def test_a_copied_token_is_worthless_after_sign_out(database):
     db.run(identity.sign_out, act_of(view), token=token)
     assert load(token) is None
     db.run(identity.sign_out, act_of(view), token=token)  # again: silently
-    db.run(sessions._touch, system_act(AT + timedelta(minutes=5)), session_id=entered.session_id)
+    db.run(sessions._touch, system_actor(AT + timedelta(minutes=5)), session_id=entered.session_id)
     assert load(token, AT + timedelta(minutes=5)) is None
 
 
 def test_a_disabled_person_is_out_at_once(database):
     view = person()
     token = sign_in().token
-    db.run(lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_act(AT))
+    db.run(
+        lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_actor(AT)
+    )
     assert load(token) is None
 
 
@@ -209,7 +218,7 @@ def test_a_proof_is_good_for_one_act_on_one_thing_and_five_minutes(database):
     assert standing(sign_in(later).token, act) is None  # another browser of the same person
     assert standing(token, act_of(view, later + timedelta(seconds=299))) == proof
     assert standing(token, act_of(view, later + timedelta(seconds=300))) is None
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         prove(token, act, "wrong")
     with pytest.raises(NotFound):
         prove("another token", act)
@@ -230,9 +239,9 @@ def test_proof_cannot_be_guessed(database):
     view = person()
     token = sign_in().token
     for _ in range(5):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             prove(token, act_of(view), "wrong")
-    with pytest.raises(TooMany):
+    with pytest.raises(RateLimitExceeded):
         prove(token, act_of(view))
 
 
@@ -253,7 +262,7 @@ def test_a_new_password_ends_all_other_sessions(database):
 def test_bad_changes_of_password(database, old, new, where):
     view = person()
     token = sign_in().token
-    with pytest.raises(Invalid) as refusal:
+    with pytest.raises(ValidationError) as refusal:
         identity.change_password(act_of(view), token=token, old=old, new=new)
     assert refusal.value.problems[0].where == where
     assert sign_in()
@@ -280,7 +289,7 @@ def test_account_changes(database):
     changed = db.run(identity.edit_account, act_of(view), name=" 水城 彩子 ", language="en")
     assert (changed.name, changed.language) == ("水城 彩子", "en")
     assert db.run(identity.edit_account, act_of(view), name="x", language="zz").language == "en"
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(identity.edit_account, act_of(view), name=" ", language="en")
 
 
@@ -292,7 +301,7 @@ def test_a_password_changed_during_sign_in_is_not_let_in(database, monkeypatch):
         answer = right(stored, given)
         db.run(
             lambda session, act: setattr(session.get(Person, view.id), "password_hash", "changed"),
-            system_act(AT),
+            system_actor(AT),
         )
         return answer
 

@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import about_of, system_act
+from portal.core.actor import step_up_binding, system_actor
 from portal.core.errors import NotFound, ProofNeeded
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -363,16 +363,16 @@ def test_ended_sessions_are_forgotten_after_a_month(house):
         return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), now())
 
     assert (count(SignInSession), count(StepUp)) == (1, 1)
-    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=30) - timedelta(minutes=1)))
+    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=30) - timedelta(minutes=1)))
     assert count(SignInSession) == 1
-    later = system_act(datetime.now(UTC) + timedelta(days=30) + timedelta(minutes=1))
+    later = system_actor(datetime.now(UTC) + timedelta(days=30) + timedelta(minutes=1))
     assert db.read(purge.is_due, later)
     db.run(purge.forget, later)
     assert (count(SignInSession), count(StepUp)) == (0, 0)
 
 
 def test_a_live_session_is_not_swept(house):
-    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=29)))
+    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=29)))
     house.browser.get("/account")
 
 
@@ -454,10 +454,10 @@ def test_seats_of_a_disabled_person_rest(house):
 
 @pytest.mark.hostile("session")
 def test_a_proof_for_one_account_is_none_for_another(house):
-    from portal.core.actor import Proof
+    from portal.core.actor import StepUpProof
 
     act = make_act(Role.administrator, person_id=house.boss.id)
-    other = Proof(Permission.person_manage, about_of(house.boss.id), act.at)
+    other = StepUpProof(Permission.person_manage, step_up_binding(house.boss.id), act.at)
     with pytest.raises(ProofNeeded):
         db.run(
             members.disable_person,
@@ -500,7 +500,7 @@ def test_events_are_forgotten_and_those_of_no_account_sooner(house):
         return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).where(where)), now())
 
     assert count() == 2
-    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=2)))
+    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=2)))
     assert count() == 1
-    db.run(purge.forget, system_act(datetime.now(UTC) + timedelta(days=91)))
+    db.run(purge.forget, system_actor(datetime.now(UTC) + timedelta(days=91)))
     assert kinds(house.who) == []

@@ -14,7 +14,7 @@ from sqlalchemy import event, select
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.jobs.worker import Periodic, Worker
@@ -53,7 +53,7 @@ def worker(database: db.Database, tmp_path: Path) -> Worker:
 
 
 def enter() -> None:
-    db.run(lambda session, act: log.append(session, act, "jobs:test:done", "x", {}), system_act(AT))
+    db.run(lambda session, act: log.append(session, act, "jobs:test:done", "x", {}), system_actor(AT))
 
 
 def add_mail(session, act) -> None:
@@ -75,12 +75,12 @@ def test_an_idle_worker_writes_nothing(worker: Worker, database: db.Database):
 
 
 def latest() -> int:
-    found = db.read(lambda session, _act: log.latest_checkpoint(session), system_act(AT))
+    found = db.read(lambda session, _act: log.latest_checkpoint(session), system_actor(AT))
     return found.size if found else -1
 
 
 def mail_is_out() -> bool:
-    states = db.read(lambda session, _act: set(session.scalars(select(Message.state))), system_act(AT))
+    states = db.read(lambda session, _act: set(session.scalars(select(Message.state))), system_actor(AT))
     return states == {MessageState.sent}
 
 
@@ -102,12 +102,12 @@ def test_what_comes_in_is_taken_within_a_second(worker: Worker):
     thread.start()
     try:
         time.sleep(1.2)  # idle by now
-        now = system_act(datetime.now(UTC))
+        now = system_actor(datetime.now(UTC))
         db.run(lambda session, act: queue.add(session, "test", "1", {}, act.at), now)
         assert done.wait(1)
         enter()
         assert soon(lambda: latest() == 1)
-        db.run(add_mail, system_act(datetime.now(UTC)))
+        db.run(add_mail, system_actor(datetime.now(UTC)))
         assert soon(mail_is_out)
     finally:
         stop.set()
@@ -154,7 +154,7 @@ def test_each_job_has_its_own_time(database):
     for key in "12":
         db.run(
             lambda session, act, key: queue.add(session, "k", key, {}, act.at),
-            system_act(datetime.now(UTC)),
+            system_actor(datetime.now(UTC)),
             key,
         )
     worker.run_once()
@@ -171,7 +171,7 @@ def test_drain_goes_on_while_periodic_work_says_it_did_something(database):
 
 
 def test_more_mail_than_one_tick_takes_is_drained(worker: Worker):
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     for _ in range(delivery.BATCH * 2 + 1):
         db.run(add_mail, act)
     worker.drain(act.at)

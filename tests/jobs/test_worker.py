@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.jobs import queue
 from portal.jobs.worker import Periodic, Worker
@@ -20,7 +20,7 @@ AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 
 def put(key: str, kind: str = "k", payload=None, at: datetime = AT) -> None:
-    db.run(lambda session, act: queue.add(session, kind, key, payload or {}, at), system_act(at))
+    db.run(lambda session, act: queue.add(session, kind, key, payload or {}, at), system_actor(at))
 
 
 def test_jobs_are_done_with_the_systems_act(database):
@@ -102,7 +102,7 @@ def test_a_long_job_keeps_its_lease(database, monkeypatch):
         for _ in range(4):
             time.sleep(0.3)
             now = act.at + timedelta(seconds=time.monotonic() - begun)
-            second_got.append(db.run(queue.claim, system_act(now), owner="other", kinds=("k",)))
+            second_got.append(db.run(queue.claim, system_actor(now), owner="other", kinds=("k",)))
 
     worker = Worker({"k": handler})
     put("1")

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from portal import db
-from portal.core.actor import Act, Proof, system_act
+from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
@@ -30,29 +30,29 @@ COLLEAGUE_EMAIL = "kaede@alliance.example"
 def an_association() -> None:
     given = example_association()["association"]
     db.run(
-        members.set_association, system_act(datetime.now(UTC)), names=given["names"], code=given["code"],
+        members.set_association, system_actor(datetime.now(UTC)), names=given["names"], code=given["code"],
         address=given["address"], contact=given["contact"],
     )  # fmt: skip
 
 
-def the_staff() -> Act:
+def the_staff() -> Actor:
     """Somebody of the association who may do everything there but countersign."""
     return _seated(
         STAFF_EMAIL, "雲野 さくら", "事務局長", [Role.case_manager, Role.counsel, Role.administrator]
     )
 
 
-def a_colleague() -> Act:
+def a_colleague() -> Actor:
     """Somebody else of the association who writes letters."""
     return _seated(COLLEAGUE_EMAIL, "月岡 楓", "法務担当", [Role.counsel])
 
 
-def an_officer() -> Act:
+def an_officer() -> Actor:
     return _seated(OFFICER_EMAIL, "星川 誠", "代表理事", [Role.officer])
 
 
-def _seated(email: str, name: str, title: str, roles: list[Role]) -> Act:
-    act = system_act(datetime.now(UTC))
+def _seated(email: str, name: str, title: str, roles: list[Role]) -> Actor:
+    act = system_actor(datetime.now(UTC))
     person = db.run(identity.create_person, act, email=email, name=name, language="en", password=PASSWORD)
     with_an_app(person.id)
     seat = db.run(
@@ -79,7 +79,7 @@ def the_brief() -> briefs.Brief:
     return replace(brief, facts=facts, exhibits=())
 
 
-def a_member_is_asked_and_invited(staff: Act) -> str:
+def a_member_is_asked_and_invited(staff: Actor) -> str:
     """A member is entered, asked to take part in a campaign, and its legal department invited; the campaign's id."""
     row = members.MemberRow(
         names={"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}, reading="タカハシエイゾウ", category="animation",
@@ -94,11 +94,11 @@ def a_member_is_asked_and_invited(staff: Act) -> str:
     return campaign.id
 
 
-def a_draft_is_published(staff: Act, campaign_id: str) -> drafting.RevisionView:
+def a_draft_is_published(staff: Actor, campaign_id: str) -> drafting.RevisionView:
     return scenario.publish_draft(_now(staff), campaign_id, the_brief(), "The first revision.")
 
 
-def a_vote_is_opened(staff: Act, revision: drafting.RevisionView) -> signoffs.RoundView:
+def a_vote_is_opened(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundView:
     """Two thirds of the members, eight days from now."""
     rule = {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"}
     return db.run(
@@ -107,10 +107,10 @@ def a_vote_is_opened(staff: Act, revision: drafting.RevisionView) -> signoffs.Ro
     )  # fmt: skip
 
 
-def _now(act: Act) -> Act:
+def _now(act: Actor) -> Actor:
     """The same person, a little later."""
     now = datetime.now(UTC)
-    return replace(act, at=now, proof=Proof(None, "", now))
+    return replace(act, at=now, proof=StepUpProof(None, "", now))
 
 
 def mailed_link(portal: Site, email: str) -> str:

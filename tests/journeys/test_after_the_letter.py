@@ -13,7 +13,7 @@ from playwright.sync_api import Browser
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.permissions import Role
 from portal.members import service as members
@@ -36,7 +36,9 @@ class Coalition:
         self.browser, self.portal, self.folder = browser, portal, folder
         _letter_id, voters = countersigned()
         self.vote = portal.path("/rounds/*")
-        stand = db.read(lambda s, act: signoffs.standing(s, self.vote.rpartition("/")[2], act.at), voters[0])
+        stand = db.read(
+            lambda s, act: signoffs.current_signoffs(s, self.vote.rpartition("/")[2], act.at), voters[0]
+        )
         self.early = [one for one in voters if one.member_id in stand and stand[one.member_id].approves]
         self.late = [one for one in voters if one not in self.early]
         self.leaver = next(one for one in self.early if stand[one.member_id].is_public)
@@ -48,7 +50,7 @@ class Coalition:
         page = self.portal.context(self.browser, visitor, "en").new_page()
         return Person(page, self.portal.url, password=PASSWORD)
 
-    def signatory(self, act: Act) -> Person:
+    def signatory(self, act: Actor) -> Person:
         seat = db.read(lambda s, _a: members.live_seats(s, act.member_id, Role.signatory), act)[0]
         person = self._at_a_browser(Visitor("member", seat.person_id, seat.id))
         person.name = seat.member_names["en"]

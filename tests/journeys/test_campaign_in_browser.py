@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser
 
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.drafting.composition.brief_parser import toml_of
 from portal.rehearsal import demo, scenario
 from tests.journeys.people import Person, at_a_browser
@@ -353,7 +353,7 @@ def a_copy_with_one_byte_more_is_refused(stranger: Person, letter: Path) -> None
 
 
 def in_japanese(english: str) -> str:
-    return say(english).render("ja")
+    return msg(english).render("ja")
 
 
 def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):

@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Browser
 
 from portal import db
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.rehearsal.scenario import PASSWORD, approve, shown
 from portal.signoffs import service as signoffs
@@ -37,7 +37,7 @@ def hands(browser: Browser, voting: Site, width: int, language: str, who: str = 
     page = voting.context(browser, voting.visitors[who], language).new_page()
     page.set_viewport_size({"width": width, "height": 800})
     page.mouse.move(0, 0)
-    return Hands(page, voting.url, said=lambda english: say(english).render(language))
+    return Hands(page, voting.url, said=lambda english: msg(english).render(language))
 
 
 @pytest.mark.parametrize(

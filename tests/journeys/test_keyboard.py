@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser
 
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.identity.mfa import totp
 from tests.browser import pages
 from tests.browser.site import Site
@@ -156,7 +156,7 @@ def she_signs_off(naoko: Hands) -> None:
 def she_reads_japanese_and_leaves(naoko: Hands) -> None:
     naoko.presses("日本語")
     assert naoko.page.locator("html").get_attribute("lang") == "ja"
-    naoko.said = lambda english: say(english).render("ja")
+    naoko.said = lambda english: msg(english).render("ja")
     naoko.presses("Sign out")
     naoko.sees("You have signed out.")
     naoko.said = str

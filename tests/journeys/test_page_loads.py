@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, Page, Request
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.drafting.composition.brief_parser import toml_of
 from portal.members import service as members
@@ -233,12 +233,12 @@ def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
     sakura.clicks("Ask these members")
 
 
-def their_people_come_in_and_take_part(portal: Site, staff: Act, rows: list[dict[str, str]]) -> None:
+def their_people_come_in_and_take_part(portal: Site, staff: Actor, rows: list[dict[str, str]]) -> None:
     """The members' own doing, each at its own desk: accept what came by mail, and join."""
     links = {row["contact_email"]: mailed_link(portal, row["contact_email"]) for row in rows}
     campaign_id = the_only(portal, "campaign")
     for row in rows:
-        stranger = Act(
+        stranger = Actor(
             at=datetime.now(UTC), person_id=None, person_name="", member_id=None, roles=frozenset(),
             language="ja", address=None, user_agent="test", request_id=new_id(), authority="",
         )  # fmt: skip

@@ -12,7 +12,7 @@ from pathlib import Path
 from PIL import Image, ImageOps
 
 from portal.campaigns.service import STAGE_WORDS
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.evidence.service import PRINTED
 from portal.letters.letterhead import SIZES
 from portal.letters.pdf.certificate import certificate_pdf
@@ -81,7 +81,7 @@ def certificate():
         "territories": {"works": {"JP": 5, "US": 2, "SG": 1}, "worldwide": 3, "members": {"JP": 11, "FR": 1}},
         "stages": stages,
         "timeline": [
-            {"words": say(text, n=1).in_each(("en", "ja")), "at": at}
+            {"words": msg(text, n=1).in_each(("en", "ja")), "at": at}
             for text in ("Campaign set up", "Vote %(n)s opened")
         ],
     }

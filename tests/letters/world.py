@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from portal.config import Settings
-from portal.letters.installation import House, open_house
+from portal.letters.installation import Installation, open_house
 
 SECRET = "a secret of the tests, long enough to be one"
 
@@ -30,7 +30,7 @@ def _settings(folder: Path, **changes: Any) -> Settings:
     )
 
 
-def open_test_house(folder: Path, **changes: Any) -> House:
+def open_test_house(folder: Path, **changes: Any) -> Installation:
     """Keys copied from the run's own, an empty file store; *changes* are settings."""
     shutil.copytree(keys(), folder / "keys")
     return open_house(_settings(folder, **changes))

@@ -11,11 +11,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.lib import http_client
-from portal.lib.http_client import Reach
+from portal.lib.http_client import EgressPolicy
 
-HERE = Reach(loopback=True)
+HERE = EgressPolicy(loopback=True)
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_private_addresses_in_every_writing(address) -> None:
 )  # fmt: skip
 @pytest.mark.asvs("1.3.6")
 def test_addresses_that_are_not_taken(url: str) -> None:
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         http_client.checked_url(url)
 
 
@@ -101,14 +101,14 @@ def test_the_connection_goes_to_the_address_that_was_checked(monkeypatch) -> Non
 @pytest.mark.parametrize(
     ("address", "reach", "allowed"),
     [
-        ("10.1.2.3", Reach(private=True), True), ("fd00::1", Reach(private=True), True),
-        ("192.168.1.1", Reach(private=True), True), ("10.1.2.3", HERE, False), ("127.0.0.1", HERE, True),
-        ("127.0.0.1", Reach(private=True), False), ("169.254.169.254", Reach(True, True), False),
-        ("fe80::1", Reach(True, True), False), ("::ffff:169.254.169.254", Reach(True, True), False),
-        ("100.64.0.1", Reach(True, True), False), ("0.0.0.0", Reach(True, True), False), ("1.1.1.1", Reach(), True),
+        ("10.1.2.3", EgressPolicy(private=True), True), ("fd00::1", EgressPolicy(private=True), True),
+        ("192.168.1.1", EgressPolicy(private=True), True), ("10.1.2.3", HERE, False), ("127.0.0.1", HERE, True),
+        ("127.0.0.1", EgressPolicy(private=True), False), ("169.254.169.254", EgressPolicy(True, True), False),
+        ("fe80::1", EgressPolicy(True, True), False), ("::ffff:169.254.169.254", EgressPolicy(True, True), False),
+        ("100.64.0.1", EgressPolicy(True, True), False), ("0.0.0.0", EgressPolicy(True, True), False), ("1.1.1.1", EgressPolicy(), True),
     ],
 )  # fmt: skip
-def test_reach(address: str, reach: Reach, allowed: bool) -> None:
+def test_reach(address: str, reach: EgressPolicy, allowed: bool) -> None:
     assert http_client.is_allowed(address, reach) is allowed
 
 

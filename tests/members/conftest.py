@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.identity import service as identity
 from portal.members import service as members
@@ -50,19 +50,19 @@ def make_member(
             **more,
         }
     )
-    return db.run(members.create_member, system_act(AT), row=row)
+    return db.run(members.create_member, system_actor(AT), row=row)
 
 
 def make_person(email="aya@mizuki.example", name="水城 彩", password=None):
     return db.run(
-        identity.create_person, system_act(AT), email=email, name=name, language="ja", password=password
+        identity.create_person, system_actor(AT), email=email, name=name, language="ja", password=password
     )
 
 
 def give_seat(person, member, *roles, **more):
     return db.run(
         members.add_seat,
-        system_act(AT),
+        system_actor(AT),
         person_id=person.id,
         member_id=member.id if member else None,
         roles=roles,

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import Proof, about_of, system_act
+from portal.core.actor import StepUpProof, step_up_binding, system_actor
 from portal.core.errors import Conflict, Forbidden, ProofNeeded
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -29,7 +29,7 @@ def administrator(person_id=None, **more):
 
 
 def has(person) -> bool:
-    return db.read(lambda s, _a: identity.has_second_factor(s, person.id), system_act(datetime.now(UTC)))
+    return db.read(lambda s, _a: identity.has_second_factor(s, person.id), system_actor(datetime.now(UTC)))
 
 
 @pytest.mark.asvs("6.4.4")
@@ -41,7 +41,7 @@ def test_new_ones_are_set_up_after_the_password(lost):
     assert not has(lost)
     assert db.read(lambda s, a: identity.load_session(s, token, a.at), act) is None
     entered = identity.sign_in(make_act(at=act.at), email=lost.email, password=PASSWORD)
-    assert isinstance(entered, identity.Entered)  # no second step; the pages lead to the set-up
+    assert isinstance(entered, identity.SessionGrant)  # no second step; the pages lead to the set-up
     with pytest.raises(Conflict, match="no second factor"):
         db.run(members.forget_factors, act, person_id=lost.id)
 
@@ -56,7 +56,7 @@ def test_only_an_administrator_may(lost, role):
 def test_not_ones_own_and_not_without_a_proof_for_this_person(lost):
     with pytest.raises(Forbidden):
         db.run(members.forget_factors, administrator(lost.id), person_id=lost.id)
-    other = Proof(Permission.person_manage, about_of("somebody else"), datetime.now(UTC))
+    other = StepUpProof(Permission.person_manage, step_up_binding("somebody else"), datetime.now(UTC))
     for proof in (None, other):
         with pytest.raises(ProofNeeded):
             db.run(members.forget_factors, administrator(make_person(f"{proof is None}@a.example").id, proof=proof), person_id=lost.id)  # fmt: skip

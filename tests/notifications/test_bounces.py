@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import NotFound, Refused
+from portal.core.actor import system_actor
+from portal.core.errors import NotFound, PortalError
 from portal.core.permissions import Role
 from portal.notifications import bounces, dsn, outbox
 from portal.notifications.delivery import SmtpMailer, deliver_due
@@ -65,7 +65,7 @@ def sent(key="k", to="aya@mizuki.example"):
 
 
 def take(data):
-    return vars(bounces.take_bounces(system_act(AT + timedelta(hours=1)), data))
+    return vars(bounces.take_bounces(system_actor(AT + timedelta(hours=1)), data))
 
 
 @pytest.mark.parametrize("header", ["<{id}@alliance.example>", "<none@elsewhere.example>", ""])
@@ -129,8 +129,8 @@ def test_it_is_bounded(database, inbox):
     assert len(dsn.read(many)) <= dsn.MAX_RECIPIENTS + 1
     box = b"From a\n\n" * 20_000
     assert sum(1 for _ in dsn.split(box)) <= dsn.MAX_MESSAGES
-    with pytest.raises(Refused):
-        bounces.take_bounces(system_act(AT), b"x" * (dsn.MAX_BYTES + 1))
+    with pytest.raises(PortalError):
+        bounces.take_bounces(system_actor(AT), b"x" * (dsn.MAX_BYTES + 1))
     with pytest.raises(NotFound):
         db.run(bounces.mark_returned, make_act(Role.administrator), returned=dsn.Returned(None, (), ""))
 

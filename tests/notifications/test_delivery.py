@@ -14,7 +14,7 @@ from aiosmtpd.controller import Controller
 from sqlalchemy import select
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.i18n.messages import LANGUAGES
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.delivery import InboxMailer, SmtpMailer, deliver_due, written
@@ -35,14 +35,14 @@ def add(key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation"
             session, act, key=key, to=to, language=language, template=template, context=context,
             secret={"path": "/invitation/abc123"} if template in outbox.PERSONAL else None,
         ),
-        system_act(AT),
+        system_actor(AT),
     )  # fmt: skip
 
 
 def rows() -> list[Message]:
     return list(
         db.read(
-            lambda session, act: session.scalars(select(Message).order_by(Message.id)).all(), system_act(AT)
+            lambda session, act: session.scalars(select(Message).order_by(Message.id)).all(), system_actor(AT)
         )
     )
 
@@ -159,7 +159,7 @@ def test_one_broken_message_does_not_hold_up_the_others(database, inbox):
 
 def test_a_worker_that_died_while_sending_leaves_it_to_another(database, inbox):
     add()
-    db.run(delivery._lease, system_act(AT))  # took it, and was killed
+    db.run(delivery._lease, system_actor(AT))  # took it, and was killed
     assert deliver_due(AT + timedelta(seconds=30)) == 0
     assert deliver_due(AT + delivery.LEASE + timedelta(seconds=1)) == 1
 

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy import select
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden
 from portal.core.permissions import Role
 from portal.notifications import mailer, outbox
@@ -18,7 +18,7 @@ from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 from tests.conftest import make_act
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
-ACT = system_act(AT)
+ACT = system_actor(AT)
 ISSUED = {"reference": "FCA-2026-0001", "subject": {"en": "A letter"}, "issue_id": "1"}
 INVITED = {
     "name": "水城 彩", "member_names": None, "association_names": {"ja": "架空協会"}, "contact": "", "invited_by": "",

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.notifications import outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.views import linked
@@ -23,7 +23,7 @@ def send(database):
                 session, act, key="k", to="aya@mizuki.example", language="en", template="invitation",
                 context={**context, **more}, secret={"path": "/invitation/abc"},
             ),
-            system_act(NOW),
+            system_actor(NOW),
         )  # fmt: skip
         deliver_due(NOW)
 

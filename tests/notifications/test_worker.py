@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.notifications import delivery
 from portal.notifications.delivery import SmtpMailer, deliver_due, is_waiting
 from portal.notifications.mailer import NotNow
@@ -45,7 +45,7 @@ def test_a_tick_ends_by_how_long_messages_take(database, inbox, monkeypatch, sec
     some(30)
     assert deliver_due(AT) == handed_over
     assert sum(row.attempts for row in rows()) == handed_over  # none is leased and left lying
-    assert db.read(is_waiting, system_act(AT)) == (handed_over < 30)
+    assert db.read(is_waiting, system_actor(AT)) == (handed_over < 30)
 
 
 def test_times_are_those_of_the_clock(database, inbox):

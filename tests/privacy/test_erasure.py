@@ -9,9 +9,9 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit import integrity
-from portal.core.actor import Proof, system_act
+from portal.core.actor import StepUpProof, system_actor
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, Stale
+from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError
 from portal.core.permissions import Role
 from portal.identity import accounts, challenges, sessions
 from portal.identity.models import AccountEvent, SignInSession
@@ -111,7 +111,7 @@ def test_what_is_due_is_deleted_and_counted(stage):
         insert(session, "session", last_seen_at=AT - 31 * DAY)
         insert(session, "account_event", at=AT - 91 * DAY)
 
-    act = system_act(AT)
+    act = system_actor(AT)
     db.run(old, act)
     assert db.read(purge.is_due, act)
     expected = {"sessions": 1, "account_events": 1, "mails": 4, "invitations": 2}
@@ -147,7 +147,7 @@ def test_the_worker_deletes_each_kind_after_the_time_that_was_chosen(app):
             ]
         return [*counts, house.passing.sound(file)]
 
-    db.run(old, system_act(now))
+    db.run(old, system_actor(now))
     assert left_with(files=11) == [1, 1, True]
     assert left_with(files=11, sessions=9) == [0, 1, True]
     assert left_with(files=11, account_events=39) == [0, 0, True]
@@ -199,7 +199,7 @@ def tables_with(*texts):
             if any(text in repr(tuple(row)) for text in texts)
         }
 
-    return db.read(look, system_act(AT))
+    return db.read(look, system_actor(AT))
 
 
 def test_an_erased_person_is_found_in_the_evidence_only(stage):
@@ -297,7 +297,7 @@ def test_who_still_acts_for_a_company_is_not_erased(lite):
     with pytest.raises(Conflict, match="still has a seat"):
         erase(lite, who)
     end_seats(lite, who)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         erase(lite, who, shown="sha256:" + "0" * 64)
     with pytest.raises(Conflict, match="their own account"):
         erase(lite, lite.staff.person_id)
@@ -305,7 +305,7 @@ def test_who_still_acts_for_a_company_is_not_erased(lite):
     with pytest.raises(Forbidden):
         db.read(erasure.plan, member, person_id=who)
     plan = db.read(erasure.plan, lite.staff, person_id=who)
-    late = make_act(Role.administrator, at=AT, proof=Proof(None, "", AT - timedelta(minutes=6)))
+    late = make_act(Role.administrator, at=AT, proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
     with pytest.raises(ProofNeeded):
         db.run(erasure.erase, late, person_id=who, shown=plan.digest)
 

@@ -10,11 +10,11 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.config import Settings
-from portal.core.actor import system_act
-from portal.core.errors import Refused
+from portal.core.actor import system_actor
+from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.identity import service as identity
-from portal.letters.installation import House, open_house
+from portal.letters.installation import Installation, open_house
 from portal.members import service as members
 from portal.notifications import delivery, mailer
 from portal.rehearsal import demo, scenario
@@ -42,7 +42,7 @@ def everything(database: db.Database) -> dict[str, int]:
         }
 
 
-def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: House, database):
+def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: Installation, database):
     lines = demo.ensure(datetime.now(UTC), house)
     before = everything(database)
     assert before["member"] == len(EXAMPLE_MEMBERS)
@@ -59,7 +59,7 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: House, datab
     (warning,) = demo.ensure(datetime.now(UTC), behind_proxy)
     assert "RENSHO_TRUSTED_PROXIES" in warning
 
-    users = db.read(demo.list_sign_in_users, system_act(datetime.now(UTC)))
+    users = db.read(demo.list_sign_in_users, system_actor(datetime.now(UTC)))
     roles = {user.email: sign_in(user.email, scenario.PASSWORD) for user in users}
     assert Role.case_manager in roles[demo.STAFF_EMAIL]
     assert Role.officer in roles[demo.OFFICER_EMAIL]
@@ -68,7 +68,7 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: House, datab
 
 def sign_in(address: str, password: str) -> frozenset[Role]:
     """The roles of the seat this person acts from after signing in."""
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     step = identity.sign_in(act, email=address, password=password)
     code = next(one.code for one in db.read(identity.codes_of_now, act) if one.email == address)
     signed_in = identity.take_second_step(act, token=step.token, answer=identity.Answer(code=code or ""))
@@ -81,7 +81,7 @@ def sign_in(address: str, password: str) -> frozenset[Role]:
     return seat.roles
 
 
-def test_the_vote_is_half_way_and_everybody_is_where_the_example_says(house: House):
+def test_the_vote_is_half_way_and_everybody_is_where_the_example_says(house: Installation):
     campaign_id = demo.fill(datetime.now(UTC), house)
     staff = make_act(Role.case_manager, Role.auditor)
     states = {row["names"]["en"]: row["state"] for row in EXAMPLE_MEMBERS}
@@ -110,7 +110,7 @@ def test_the_vote_is_half_way_and_everybody_is_where_the_example_says(house: Hou
     assert given == {name for name, state in states.items() if state in {"signed", "declined", "submitted"}}
 
 
-def test_who_has_nobody_on_the_portal_yet_can_still_accept(house: House):
+def test_who_has_nobody_on_the_portal_yet_can_still_accept(house: Installation):
     demo.fill(datetime.now(UTC), house)
     staff = make_act(Role.case_manager)
     waiting = [
@@ -163,10 +163,10 @@ def add_user_then_demo_account() -> None:
         add_user_then_demo_account,
     ],
 )
-def test_a_real_installation_is_refused_and_left_unchanged(house: House, database, add_real_data):
+def test_a_real_installation_is_refused_and_left_unchanged(house: Installation, database, add_real_data):
     add_real_data()
     before = everything(database)
-    with pytest.raises(Refused) as refusal:
+    with pytest.raises(PortalError) as refusal:
         demo.ensure(datetime.now(UTC), house)
     for language in ("en", "ja"):
         assert str(house.settings.data_dir) in refusal.value.sentence.render(language)
@@ -177,7 +177,7 @@ def test_a_real_installation_is_refused_and_left_unchanged(house: House, databas
 @pytest.mark.parametrize(
     "change", [{"password": OWN_PASSWORD}, {"demo_authenticator": False}], ids=["password", "authenticator"]
 )
-def test_a_demo_is_still_recognised_after_a_visitor_changed_it(house: House, database, change):
+def test_a_demo_is_still_recognised_after_a_visitor_changed_it(house: Installation, database, change):
     create_account(demo.STAFF_EMAIL, **change)
     add_user()
     before = everything(database)
@@ -185,7 +185,7 @@ def test_a_demo_is_still_recognised_after_a_visitor_changed_it(house: House, dat
     assert everything(database) == before
 
 
-def test_the_warning_names_enabled_accounts_with_the_published_password(house: House):
+def test_the_warning_names_enabled_accounts_with_the_published_password(house: Installation):
     add_user_with_a_demo_address()
     assert demo.check_demo_accounts(now()) is None
 

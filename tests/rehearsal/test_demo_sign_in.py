@@ -14,7 +14,7 @@ from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
 from portal import db
-from portal.core.actor import Act, FactorKind, system_act
+from portal.core.actor import Actor, FactorKind, system_actor
 from portal.core.errors import NotFound
 from portal.core.permissions import Role
 from portal.identity import service as identity
@@ -50,8 +50,8 @@ def app(tmp_path: Path, sqlite_database: db.Database) -> Iterator[Flask]:
         yield application
 
 
-def now() -> Act:
-    return system_act(datetime.now(UTC))
+def now() -> Actor:
+    return system_actor(datetime.now(UTC))
 
 
 def create_account(email: str, *, password: str = scenario.PASSWORD, demo_authenticator: bool = True) -> str:
@@ -243,7 +243,7 @@ def test_identity_check_that_needs_a_code_links_to_the_codes(app):
     assert 'href="/inbox/authenticator"' not in client.get("/account", headers={"Via": "1.1 proxy"}).text
 
 
-def act_as(email: str) -> Act:
+def act_as(email: str) -> Actor:
     seats = db.read(
         lambda session, _act: members.seats_of(session, identity.find_person(session, email).id), now()
     )

@@ -14,7 +14,7 @@ import pytest
 
 from portal import db
 from portal.core.digest import canonical
-from portal.core.errors import Conflict, Invalid
+from portal.core.errors import Conflict, ValidationError
 from portal.letters.pdf.letter import letter_pdf
 from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import mailer
@@ -349,7 +349,7 @@ def test_input_that_cannot_be_used_stops_it_before_anything_runs(given, what, sa
     more = spoil(given, what)
     before = {path: path.read_bytes() for path in given.folder.rglob("*") if path.is_file()}
     monkeypatch.setattr("portal.rehearsal.runner._open", lambda *_: pytest.fail("it ran"))
-    with pytest.raises(Invalid) as refused:
+    with pytest.raises(ValidationError) as refused:
         rehearse(given, **more)
     text = "\n".join(f"{one.where}: {one.sentence}" for one in refused.value.problems)
     assert text

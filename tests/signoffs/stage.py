@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Proof, system_act
+from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -18,7 +18,7 @@ from portal.evidence import service as evidence
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts.document import Shown
+from portal.signoffs.receipts.document import DisplayedDigests
 from tests.conftest import make_act
 from tests.support.db_snapshots import filled
 
@@ -37,10 +37,10 @@ CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "publi
 class Stage:
     """What was made; ``submissions`` stand in for the works room, by member."""
 
-    staff: Act
-    officers: list[Act]
+    staff: Actor
+    officers: list[Actor]
     member_ids: list[str]
-    signatories: dict[str, Act]
+    signatories: dict[str, Actor]
     campaign_id: str = ""
     letter_id: str = ""
     submissions: dict[str, SimpleNamespace] = field(default_factory=dict)
@@ -60,7 +60,7 @@ class Stage:
         submission = self.submissions.get(member_id)
         if submission is not None and submission.state == "returned":
             submission = None
-        return Shown(
+        return DisplayedDigests(
             self.round.revision_digest,
             submission.digest if submission else None,
             self.round.consent_digest,
@@ -124,7 +124,7 @@ class Stage:
 
     @staticmethod
     def at(act, when):
-        return act if when is None else replace(act, at=when, proof=Proof(None, "", when))
+        return act if when is None else replace(act, at=when, proof=StepUpProof(None, "", when))
 
 
 def letters_alone():
@@ -143,7 +143,7 @@ def set_the_stage(count=3, officers=2, at=AT):
 
 
 def _set(count, officers, at):
-    system = system_act(at)
+    system = system_actor(at)
 
     def person(session, act, name):
         return identity.create_person(

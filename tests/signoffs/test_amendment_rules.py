@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.signoffs.amendment_rules import AmendmentView, Answer, Bearing, bearing, course, since
+from portal.signoffs.amendment_rules import AmendmentView, Answer, AnswerValidity, bearing, course, since
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 WINDOW = timedelta(hours=48)
@@ -28,19 +28,26 @@ DURING = AT + timedelta(hours=25)
 @pytest.mark.parametrize(
     ("texts", "signed", "corrections", "objected", "at", "expected"),
     [
-        ("A", "A", False, (), DURING, Bearing.counts),
-        ("AB", "B", False, (), DURING, Bearing.counts),
-        ("AB", "A", False, (), LATE, Bearing.stale),
-        ("AB", "A", True, (), DURING, Bearing.waits),
-        ("AB", "A", True, (), LATE, Bearing.counts),
-        ("AB", "A", True, ("a1",), DURING, Bearing.stale),
-        ("AB", "A", True, ("a1",), LATE, Bearing.stale),
-        ("ABC", "B", True, ("a1",), LATE, Bearing.counts),  # it objected, then signed what it objected to
-        ("ABC", "A", True, ("a2",), LATE, Bearing.stale),
-        ("ABA", "A", False, (), DURING, Bearing.counts),  # taken back: the text is the one it signed
-        ("ABAC", "A", True, ("a1",), LATE, Bearing.counts),
-        ("ABAC", "B", True, ("a1",), LATE, Bearing.counts),
-        ("AB", "A", None, (), DURING, Bearing.counts),  # a decline is not lost by a comma
+        ("A", "A", False, (), DURING, AnswerValidity.counts),
+        ("AB", "B", False, (), DURING, AnswerValidity.counts),
+        ("AB", "A", False, (), LATE, AnswerValidity.stale),
+        ("AB", "A", True, (), DURING, AnswerValidity.waits),
+        ("AB", "A", True, (), LATE, AnswerValidity.counts),
+        ("AB", "A", True, ("a1",), DURING, AnswerValidity.stale),
+        ("AB", "A", True, ("a1",), LATE, AnswerValidity.stale),
+        (
+            "ABC",
+            "B",
+            True,
+            ("a1",),
+            LATE,
+            AnswerValidity.counts,
+        ),  # it objected, then signed what it objected to
+        ("ABC", "A", True, ("a2",), LATE, AnswerValidity.stale),
+        ("ABA", "A", False, (), DURING, AnswerValidity.counts),  # taken back: the text is the one it signed
+        ("ABAC", "A", True, ("a1",), LATE, AnswerValidity.counts),
+        ("ABAC", "B", True, ("a1",), LATE, AnswerValidity.counts),
+        ("AB", "A", None, (), DURING, AnswerValidity.counts),  # a decline is not lost by a comma
     ],
 )
 def test_what_an_answer_is_worth_after_corrections(texts, signed, corrections, objected, at, expected):
@@ -50,8 +57,8 @@ def test_what_an_answer_is_worth_after_corrections(texts, signed, corrections, o
 def test_the_time_to_object_ends_to_the_microsecond():
     (one,) = made = chain("AB")
     answer, tick = Answer("A", corrections=True), timedelta(microseconds=1)
-    assert bearing(answer, made, one.object_until - tick) is Bearing.waits
-    assert bearing(answer, made, one.object_until) is Bearing.counts
+    assert bearing(answer, made, one.object_until - tick) is AnswerValidity.waits
+    assert bearing(answer, made, one.object_until) is AnswerValidity.counts
 
 
 @given(st.text("ABCD", min_size=1, max_size=8), st.integers(0, 400), st.booleans(), st.data())
@@ -61,12 +68,12 @@ def test_nobody_is_counted_for_a_text_without_having_signed_or_allowed_it(texts,
     objected = data.draw(st.frozensets(st.sampled_from([one.id for one in made]))) if made else frozenset()
     found = bearing(Answer(signed, corrections, objected), made, at)
     between = since(signed, made)
-    assert (found is Bearing.counts) == (
+    assert (found is AnswerValidity.counts) == (
         signed == texts[-1]
         or (corrections and all(one.id not in objected and at >= one.object_until for one in between))
     )
     later = bearing(Answer(signed, corrections, objected), made, at + timedelta(hours=1))
-    if found is not Bearing.waits:
+    if found is not AnswerValidity.waits:
         assert later is found  # time alone only ends the waiting
 
 

@@ -8,8 +8,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Proof, system_act
-from portal.core.errors import Forbidden, Refused
+from portal.core.actor import StepUpProof, system_actor
+from portal.core.errors import Forbidden, PortalError
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -60,7 +60,7 @@ def _person():
     from portal.identity import service as identity
 
     return db.run(
-        identity.create_person, system_act(AT), email="boss@example.example", name="Boss", language="en"
+        identity.create_person, system_actor(AT), email="boss@example.example", name="Boss", language="en"
     )
 
 
@@ -83,7 +83,9 @@ def test_what_was_signed_stays_when_the_authority_and_the_person_go(signed_for):
     assert again.document == before
     assert again.document["act"]["evidence"]["person"]["name"] == "Signatory 0"
     assert again.document["act"]["evidence"]["authority_record"]["verified_by"] == ""
-    stand = db.read(lambda s, act: signoffs.standing(s, signed_for.round.id, act.at), signed_for.staff)
+    stand = db.read(
+        lambda s, act: signoffs.current_signoffs(s, signed_for.round.id, act.at), signed_for.staff
+    )
     assert stand[signed_for.member_ids[0]].approves
     assert (
         db.read(lambda s, act: signoffs.tally(s, signed_for.round.id, act.at), signed_for.staff).approved == 1
@@ -148,7 +150,7 @@ def test_signing_and_withdrawing_at_once(signed_for):
         *(lambda n=n: signed_for.sign(0, key=f"another-form-{n}") for n in range(4)),
     )
     placed = [one for one in results if isinstance(one, signoffs.ReceiptView)]
-    assert all(isinstance(one, Forbidden) for one in results if isinstance(one, Refused))
+    assert all(isinstance(one, Forbidden) for one in results if isinstance(one, PortalError))
     with db.current().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
     assert kinds.count("signoffs:signoff:placed") == len(placed)
@@ -183,12 +185,12 @@ def test_a_withdrawal_waits_for_the_act_that_was_there_before(signed_for, monkey
 
 
 def test_the_proof_of_another_round_signs_nothing(signed_for):
-    from portal.core.actor import about_of
+    from portal.core.actor import step_up_binding
     from portal.core.errors import ProofNeeded
     from portal.core.permissions import Permission
 
     member_id = signed_for.member_ids[0]
-    stale = Proof(Permission.signoff_place, about_of("another round"), AT)
+    stale = StepUpProof(Permission.signoff_place, step_up_binding("another round"), AT)
     signed_for.signatories[member_id] = replace(signed_for.signatories[member_id], proof=stale)
     with pytest.raises(ProofNeeded):
         signed_for.sign(0)

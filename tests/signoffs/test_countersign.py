@@ -49,7 +49,7 @@ def test_who_ran_the_campaign_does_not_countersign_it(lite, part):
     lite.staff = both if part is opens else secretary
     lite.open("2/3")
     lite.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    one = db.read(lambda session, act: signoffs.standing(session, lite.round.id, act.at), lite.staff)
+    one = db.read(lambda session, act: signoffs.current_signoffs(session, lite.round.id, act.at), lite.staff)
     (reserved,) = one.values()
     db.run(
         signoffs.answer_reservation,

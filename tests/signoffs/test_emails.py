@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Refused
+from portal.core.errors import PortalError
 from portal.notifications import delivery
 from portal.signoffs import service as signoffs
 from tests.signoffs.corrections.test_service import amend, objects
@@ -90,7 +90,7 @@ def test_a_refused_act_sends_nothing(lite):
             return session.scalar(sa.select(sa.func.count()).select_from(db.Base.metadata.tables["message"]))
 
     before = count()
-    with contextlib.suppress(Refused):
+    with contextlib.suppress(PortalError):
         lite.sign(0, "decline")
     assert count() == before
 

@@ -14,8 +14,8 @@ import sqlalchemy as sa
 from deploy.loopback import wait
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import Proof
-from portal.core.errors import Conflict, Refused
+from portal.core.actor import StepUpProof
+from portal.core.errors import Conflict, PortalError
 from portal.core.ids import new_id
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
@@ -35,7 +35,7 @@ def at_once(*jobs):
         barrier.wait(20)
         try:
             results[place] = job()
-        except Refused as error:
+        except PortalError as error:
             results[place] = error
 
     threads = [threading.Thread(target=work, args=pair) for pair in enumerate(jobs)]
@@ -61,7 +61,11 @@ def test_two_people_of_one_company_act_at_once(stage):
     history = db.read(lambda session, _act: signoffs.history(session, stage.round.id), stage.staff)
     assert [one.sequence for one in history] == list(range(1, 13))
     assert (
-        len(db.read(lambda session, act: signoffs.standing(session, stage.round.id, act.at), stage.staff))
+        len(
+            db.read(
+                lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+            )
+        )
         == 1
     )
 
@@ -250,7 +254,7 @@ class LastSecond:
         with self.door:
             try:
                 receipt = what(member, at=at, **kw)
-            except Refused as refused:
+            except PortalError as refused:
                 found, given = self.refused, refused
             except Exception as error:  # looked at when all is over
                 found, given = self.broken, error
@@ -270,7 +274,7 @@ class LastSecond:
             try:
                 with self.door:
                     done.append(button())
-            except Refused:
+            except PortalError:
                 time.sleep(0.002)
             except Exception as error:
                 self.broken.append(error)
@@ -362,7 +366,7 @@ class LastSecond:
 
 
 def at_last(act, at=DEADLINE - SECOND / 1000):
-    return replace(act, at=at, proof=Proof(None, "", at))
+    return replace(act, at=at, proof=StepUpProof(None, "", at))
 
 
 def the_last_second(stage):

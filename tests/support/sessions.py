@@ -9,7 +9,7 @@ from flask import Flask
 from sqlalchemy.orm import Session
 
 from portal import db, hooks
-from portal.core.actor import Act, Factor, FactorKind, Proof, system_act
+from portal.core.actor import Actor, Factor, FactorKind, StepUpProof, system_actor
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.mfa import service as mfa
@@ -23,9 +23,9 @@ def two_factors(at: datetime) -> tuple[Factor, Factor]:
     return Factor(FactorKind.password, at), Factor(FactorKind.totp, at)
 
 
-def begin(person_id: str, seat_id: str | None = None, *, at: datetime | None = None) -> identity.Entered:
+def begin(person_id: str, seat_id: str | None = None, *, at: datetime | None = None) -> identity.SessionGrant:
     """A session of this person, begun with two factors."""
-    act = system_act(at or datetime.now(UTC))
+    act = system_actor(at or datetime.now(UTC))
     return db.run(
         identity.open_session, act, person_id=person_id, seat_id=seat_id, factors=two_factors(act.at)
     )
@@ -37,8 +37,8 @@ APP_SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
 
 def with_an_app(person_id: str) -> None:
     """Let the person have an authenticator app, unless there is one."""
-    act = system_act(datetime.now(UTC))
-    if not db.read(lambda session, _act: mfa.held(session, person_id).has_second, act):
+    act = system_actor(datetime.now(UTC))
+    if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second, act):
         db.run(identity.keep_app, act, person_id=person_id, secret=APP_SECRET)
 
 
@@ -46,7 +46,7 @@ def next_code(email: str) -> str:
     """A code of the person's app that was not used yet; where all of now were, time passes for them."""
     now = totp.step_of(datetime.now(UTC))
 
-    def find(session: Session, _act: Act) -> str:
+    def find(session: Session, _act: Actor) -> str:
         row = session.scalars(
             sa.select(Totp).join(Person, Person.id == Totp.person_id).where(Person.email == email)
         ).one()
@@ -55,7 +55,7 @@ def next_code(email: str) -> str:
         assert secret
         return totp.code_of_step(secret, max(now, row.last_step + 1))
 
-    return db.run(find, system_act(datetime.now(UTC)))
+    return db.run(find, system_actor(datetime.now(UTC)))
 
 
 def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> Any:
@@ -70,8 +70,8 @@ def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> Any:
 def vouch(app: Flask) -> None:
     """Whatever is done on the pages counts as proven: for tests whose matter is another."""
 
-    def vouched(_token: str, permission: Permission, about: str, act: Act) -> Proof:
-        return Proof(permission, about, act.at, two_factors(act.at)[:1])
+    def vouched(_token: str, permission: Permission, about: str, act: Actor) -> StepUpProof:
+        return StepUpProof(permission, about, act.at, two_factors(act.at)[:1])
 
     app.extensions[EXTENSION_KEY] = replace(app.extensions[EXTENSION_KEY], find_recent_step_up=vouched)
 

@@ -9,8 +9,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.config import Settings
-from portal.core.actor import Act, system_act
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, system_actor
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.jobs.worker import Worker
@@ -18,7 +18,7 @@ from portal.lib.storage.backend import Folder
 from portal.lib.storage.store import FileStore
 from portal.notifications import delivery, mailer
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Onward, Step, Unit
+from portal.tasks.service import File, NextLink, Step, TaskResult, Unit
 from tests.application.rows import insert
 from tests.conftest import make_act
 
@@ -29,36 +29,36 @@ AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 class Place:
     """``one`` and ``other`` are of two companies, ``staff`` of the association, ``colleague`` of one's own."""
 
-    one: Act
-    colleague: Act
-    other: Act
-    staff: Act
+    one: Actor
+    colleague: Actor
+    other: Actor
+    staff: Actor
     files: FileStore
     runs: list[str] = field(default_factory=list)
     work: object = None
 
-    def ask(self, act: Act, key: str = "k", **kw) -> str:
+    def ask(self, act: Actor, key: str = "k", **kw) -> str:
         what = {
-            "kind": "test", "title": say("Read “%(name)s”", name="works.csv"), "payload": {"n": 3},
-            "steps": (Step(say("Read the file"), 1), Step(say("Check every row"), 3, Unit.rows)),
-            "onward": Onward("/campaigns", say("To your works")), **kw,
+            "kind": "test", "title": msg("Read “%(name)s”", name="works.csv"), "payload": {"n": 3},
+            "steps": (Step(msg("Read the file"), 1), Step(msg("Check every row"), 3, Unit.rows)),
+            "onward": NextLink("/campaigns", msg("To your works")), **kw,
         }  # fmt: skip
         return db.run(tasks.ask, act, key=key, **what)
 
-    def see(self, act: Act, errand_id: str) -> tasks.ErrandView:
+    def see(self, act: Actor, errand_id: str) -> tasks.ErrandView:
         return db.read(tasks.errand, act, errand_id=errand_id)
 
     def worker(self, work=None) -> Worker:
         handlers = {tasks.DO: tasks.doer({"test": work or self.do}), tasks.TELL: tasks.teller()}
         return Worker(handlers)
 
-    def do(self, act: Act, payload, progress) -> Ending:
+    def do(self, act: Actor, payload, progress) -> TaskResult:
         progress.step(0)
         self.runs.append(act.person_id or "")
         progress.step(1)
         data = b"made"
         file = File(self.files.put(data), "works.csv", "text/csv", len(data))
-        return Ending(lambda _session, _act: say("The file has %(n)s works.", n=payload["n"]), file)
+        return TaskResult(lambda _session, _act: msg("The file has %(n)s works.", n=payload["n"]), file)
 
     def messages(self) -> list[tuple]:
         with db.current().readers() as session:
@@ -81,7 +81,7 @@ def make_place(files: FileStore) -> Place:
         for member in members:
             insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
 
-    db.run(rows, system_act(AT))
+    db.run(rows, system_actor(AT))
     return Place(one, colleague, other, staff, files)
 
 

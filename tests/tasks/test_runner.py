@@ -13,9 +13,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Busy, Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.jobs import queue
 from portal.jobs.worker import Worker
 from portal.lib.storage.backend import Folder
@@ -23,7 +23,7 @@ from portal.lib.storage.store import FileStore
 from portal.models import load_models
 from portal.tasks import runner
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, ErrandState, Step
+from portal.tasks.service import ErrandState, Step, TaskResult
 from tests.tasks.conftest import AT, later
 
 
@@ -75,7 +75,7 @@ def test_progress_is_written_at_most_every_second_and_tells_the_time_left(place,
             clock[0] += 0.25
             progress(done, 100)
             seen.append(place.see(place.one, asked))
-        return Ending(lambda _session, _act: say("Done."))
+        return TaskResult(lambda _session, _act: msg("Done."))
 
     place.worker(work).run_once(AT)
     written = [one.done for one in seen]
@@ -88,7 +88,7 @@ def test_progress_is_written_at_most_every_second_and_tells_the_time_left(place,
     assert seen[2].left is None  # too soon to know
 
 
-@pytest.mark.parametrize("trouble", [Conflict(say("Somebody else did something.")), Busy()])
+@pytest.mark.parametrize("trouble", [Conflict(msg("Somebody else did something.")), Busy()])
 def test_progress_that_cannot_be_written_does_not_stop_the_work(place, monkeypatch, trouble):
     def locked(*_args, **_more):
         raise trouble
@@ -106,7 +106,7 @@ def test_progress_that_cannot_be_written_does_not_stop_the_work(place, monkeypat
 def test_a_refusal_is_told_and_not_tried_again(place):
     def work(act, payload, progress):
         place.runs.append("x")
-        raise Conflict(say("The list is submitted."))
+        raise Conflict(msg("The list is submitted."))
 
     asked, worker = place.ask(place.one), place.worker(work)
     worker.drain(AT)
@@ -126,7 +126,7 @@ def test_a_database_that_is_busy_is_asked_again(place, times):
         place.runs.append("x")
         if len(place.runs) <= times:
             raise Busy
-        return Ending(lambda _session, _act: say("Done."))
+        return TaskResult(lambda _session, _act: msg("Done."))
 
     asked = place.ask(place.one)
     for minutes in range(20):
@@ -154,9 +154,9 @@ def test_what_kills_its_workers_is_given_up(place):
     """The worker dies at once each time: no handler ever comes to its end."""
     asked, at = place.ask(place.one), AT
     for _ in range(runner.TRIES):
-        taken = db.run(queue.claim, system_act(at), owner="x", kinds=(tasks.DO,))
+        taken = db.run(queue.claim, system_actor(at), owner="x", kinds=(tasks.DO,))
         assert taken is not None
-        assert db.run(runner._begin, system_act(at), errand_id=asked) is not None
+        assert db.run(runner._begin, system_actor(at), errand_id=asked) is not None
         at += queue.LEASE + timedelta(seconds=1)
     place.worker().drain(at)
     assert place.runs == []
@@ -182,7 +182,7 @@ def test_stopped_while_it_runs_it_changes_nothing(place, monkeypatch):
         db.run(tasks.cancel, place.one, errand_id=asked)
         if len(place.runs) == 0:
             progress(1, 2)  # notices
-        return Ending(lambda _session, _act: changed.append(1) or say("Done."))
+        return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
 
     place.worker(work).drain(AT)
     assert changed == []
@@ -194,7 +194,7 @@ def test_stopped_at_the_last_moment_it_changes_nothing(place):
 
     def work(_act, _payload, progress):
         db.run(tasks.cancel, place.one, errand_id=asked)
-        return Ending(lambda _session, _act: changed.append(1) or say("Done."))
+        return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
 
     place.worker(work).drain(AT)
     assert changed == []
@@ -216,7 +216,7 @@ def test_a_worker_taken_for_dead_does_not_end_it_a_second_time(place):
         if not place.runs:
             place.runs.append("slow")
             place.worker(slow).run_once(later(minutes=5))
-        return Ending(lambda _session, act: changed.append(act.at) or say("Done."))
+        return TaskResult(lambda _session, act: changed.append(act.at) or msg("Done."))
 
     place.worker(slow).run_once(AT)
     assert len(changed) == 1
@@ -278,18 +278,20 @@ def test_seen_is_said_once_and_not_before_the_end(place):
 def test_errands_that_follow_a_job(place):
     def follow(act):
         return db.run(
-            tasks.follow, act, kind="seal", key="seal:1", title=say("Seal %(reference)s", reference="X-1"),
-            steps=(Step(say("Read the file")), Step(say("Check every row"))), onward=tasks.Onward("/x", say("Look")),
+            tasks.follow, act, kind="seal", key="seal:1", title=msg("Seal %(reference)s", reference="X-1"),
+            steps=(Step(msg("Read the file")), Step(msg("Check every row"))), onward=tasks.NextLink("/x", msg("Look")),
         )  # fmt: skip
 
-    assert follow(system_act(AT)) is None
+    assert follow(system_actor(AT)) is None
     asked = follow(place.staff)
     assert follow(place.staff) == asked
     progress = tasks.Doing("seal:1", later(seconds=1))
     progress.step(1)
     seen = place.see(place.staff, asked)
     assert (seen.state, seen.step, seen.percent) == (ErrandState.running, 1, 50)
-    db.run(lambda s, act: tasks.finish(s, act, key="seal:1", said=say("Done.")), system_act(later(minutes=1)))
+    db.run(
+        lambda s, act: tasks.finish(s, act, key="seal:1", said=msg("Done.")), system_actor(later(minutes=1))
+    )
     progress.step(1)  # too late, and harmless
     assert place.see(place.staff, asked).state is ErrandState.done
     place.worker().drain(later(hours=1))
@@ -310,7 +312,7 @@ def test_a_file_is_kept_as_long_as_was_chosen(place):
     tasks.sweep(six, place.files, kept=week)
     assert place.files.get(db.read(tasks.file_of, six, errand_id=asked).digest) == b"made"
     again = db.run(
-        tasks.ask, eight, kind="test", key="again", title=say("Look"), steps=(), payload={}, given=place.files.put(b"given")
+        tasks.ask, eight, kind="test", key="again", title=msg("Look"), steps=(), payload={}, given=place.files.put(b"given")
     )  # fmt: skip
     assert db.read(tasks.is_past, eight, kept=week)
     tasks.sweep(eight, place.files, kept=2 * week)

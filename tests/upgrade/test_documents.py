@@ -9,7 +9,7 @@ import pytest
 from babel import Locale
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.letters.pdf.certificate import certificate_pdf
 from portal.letters.pdf.letter import letter_pdf
 from portal.letters.record import images
@@ -111,7 +111,7 @@ def test_letter_renders_unchanged_with_garbled_wording(baseline, edition):
 
 
 def test_certificate_renders_unchanged_with_garbled_wording(upgraded_app, baseline, request):
-    record = db.read(full_record_of, system_act(datetime.now(UTC)), baseline.manifest["issue"])
+    record = db.read(full_record_of, system_actor(datetime.now(UTC)), baseline.manifest["issue"])
     pictures = images.fetched(record, upgraded_app.extensions["rensho-house"].files.get)
     request.getfixturevalue("garbled_wording")
     assert (

@@ -2,8 +2,8 @@
 
 import pytest
 
-from portal.core.errors import Refused, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import PortalError, StaleDataError
+from portal.core.i18n.messages import msg
 from portal.web import responses
 from portal.web.forms import _no_control_characters
 from portal.web.parameters import local_path
@@ -46,7 +46,7 @@ def app(database, tmp_path):
     app = small_app(tmp_path / "data")
 
     def refuse() -> str:
-        raise Stale(say("Read again."))
+        raise StaleDataError(msg("Read again."))
 
     refuse.access = "public"
     app.add_url_rule("/refuse", view_func=refuse)
@@ -85,7 +85,7 @@ def test_the_language_can_be_chosen_and_stays(app):
 
 
 def test_a_refused_is_an_exception_with_a_sentence():
-    assert str(Refused(say("No %(what)s.", what="way"))) == "No way."
+    assert str(PortalError(msg("No %(what)s.", what="way"))) == "No way."
 
 
 @pytest.mark.parametrize(

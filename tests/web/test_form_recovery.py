@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy import update
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
@@ -24,7 +24,7 @@ HIDDEN = re.compile(r'name="acting_seat" value="([^"]+)"')
 
 
 def system(use_case, **values):
-    return db.run(use_case, system_act(datetime.now(UTC)), **values)
+    return db.run(use_case, system_actor(datetime.now(UTC)), **values)
 
 
 def seat_at(person, member, *roles):
@@ -105,7 +105,7 @@ def test_a_session_never_moves_to_another_seat_by_itself(database):
     person = system(identity.create_person, email=EMAIL, name="A", language="en", password=PASSWORD)
     mine, second = seat_at(person, member, Role.viewer), seat_at(person, other, Role.viewer)
     system(members.end_seat, seat_id=mine.id)
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     assert db.read(lambda s, _a: members.seat_for_session(s, person.id, mine.id), act) == (None, 1)
     assert db.read(lambda s, _a: members.seat_for_session(s, person.id, None), act) == (second, 1)
 
@@ -135,7 +135,7 @@ def late(browser, person):
     browser.sign_in(EMAIL, PASSWORD)
     staff = next(
         s
-        for s in db.read(lambda s, _a: members.seats_of(s, person.id), system_act(datetime.now(UTC)))
+        for s in db.read(lambda s, _a: members.seats_of(s, person.id), system_actor(datetime.now(UTC)))
         if not s.member_id
     )
     browser.post("/seats", seat=staff.id)

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.works import service as works
@@ -23,25 +23,25 @@ class Stage:
     """Who acts: ``one`` and ``other`` have joined, ``asked`` has not answered, ``stranger`` was never asked."""
 
     campaign_id: str
-    one: Act
-    other: Act
-    asked: Act
-    stranger: Act
-    staff: Act
+    one: Actor
+    other: Actor
+    asked: Actor
+    stranger: Actor
+    staff: Actor
 
-    def here(self, act: Act) -> dict[str, str]:
+    def here(self, act: Actor) -> dict[str, str]:
         return {"campaign_id": self.campaign_id, "member_id": act.member_id or ""}
 
-    def fill(self, act: Act, *rows: WorkRow, **kw) -> int:
+    def fill(self, act: Actor, *rows: WorkRow, **kw) -> int:
         return db.run(works.replace_rows, act, **self.here(act), rows=rows, **kw)
 
-    def submit(self, act: Act, consent="public", **kw) -> works.SubmissionView:
+    def submit(self, act: Actor, consent="public", **kw) -> works.SubmissionView:
         return db.run(works.submit, act, **self.here(act), consent=consent, **kw)
 
-    def list(self, act: Act) -> works.ListView:
+    def list(self, act: Actor) -> works.ListView:
         return db.read(works.works_list, act, **self.here(act))
 
-    def give(self, act: Act, *rows: WorkRow, **kw) -> works.SubmissionView:
+    def give(self, act: Actor, *rows: WorkRow, **kw) -> works.SubmissionView:
         self.fill(act, *rows)
         return self.submit(act, **kw)
 

@@ -23,7 +23,7 @@ from werkzeug.test import TestResponse
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import STAFF_ROLES
 from portal.members import service as members
@@ -152,7 +152,7 @@ def _another_campaign(stage: Stage) -> str:
 def _in_the_vote(stage: Stage) -> dict[str, str]:
     """Lists are submitted, one with a remark that staff has not sent; members vote on a letter."""
     db.run(
-        members.set_association, system_act(stage.staff.at), names={"en": "Fictional Association"}, code="FCA",
+        members.set_association, system_actor(stage.staff.at), names={"en": "Fictional Association"}, code="FCA",
         address={"en": ["1 Example Street"]}, contact="office@fca.example",
     )  # fmt: skip
     an_officer()
@@ -285,7 +285,7 @@ def test_no_message_to_others_tells_anything(planted: Planted) -> None:
 
 def test_the_log_tells_nothing(planted: Planted) -> None:
     """Its entries, proofs and tiles; and what only staff can open has digests, no words."""
-    now: Act = system_act(datetime.now(UTC))
+    now: Actor = system_actor(datetime.now(UTC))
     db.run(log.sign_checkpoint, now, key=planted.app.extensions["rensho-log-key"])
     found = {
         address: found_in(data.decode("utf-8", "ignore"))

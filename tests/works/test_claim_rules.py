@@ -6,7 +6,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.works.claim_rules import NOT_OURS, Answer, Excess, Own, Ruling, State, find, seen_by, too_much
+from portal.works.claim_rules import (
+    NOT_OURS,
+    Answer,
+    Excess,
+    MemberClaimStatus,
+    Ruling,
+    State,
+    find,
+    seen_by,
+    too_much,
+)
 from portal.works.fields.territories import WORLD
 from portal.works.fields.work import Right, WorkRow
 
@@ -87,12 +97,12 @@ def test_a_member_is_told_of_its_own_part_only_and_not_where():
     found = find(answers)
     seen = {one: seen_by(one, answers, found) for one in answers}
     assert seen == {
-        "a": Own.excess,
-        "b": Own.excess,
-        "c": Own.excess,
-        "d": Own.waits,
-        "e": Own.waits,
-        "f": Own.given_up,
+        "a": MemberClaimStatus.excess,
+        "b": MemberClaimStatus.excess,
+        "c": MemberClaimStatus.excess,
+        "d": MemberClaimStatus.waits,
+        "e": MemberClaimStatus.waits,
+        "f": MemberClaimStatus.given_up,
     }
 
 
@@ -101,10 +111,13 @@ def test_how_a_title_stands_for_each():
         found = find(answers, ruling)
         return [seen_by(one, answers, found) for one in answers]
 
-    assert seen({"a": None, "b": OURS}) == [Own.asked, Own.waits]
-    assert seen({"a": OURS, "b": OURS}) == [Own.joint, Own.joint]
-    assert seen({"a": None, "b": NOT_OURS}) == [Own.single, Own.given_up]
-    assert seen({"a": None, "b": None}, Ruling(frozenset("a"), frozenset("ab"))) == [Own.single, Own.others]
+    assert seen({"a": None, "b": OURS}) == [MemberClaimStatus.asked, MemberClaimStatus.waits]
+    assert seen({"a": OURS, "b": OURS}) == [MemberClaimStatus.joint, MemberClaimStatus.joint]
+    assert seen({"a": None, "b": NOT_OURS}) == [MemberClaimStatus.single, MemberClaimStatus.given_up]
+    assert seen({"a": None, "b": None}, Ruling(frozenset("a"), frozenset("ab"))) == [
+        MemberClaimStatus.single,
+        MemberClaimStatus.others,
+    ]
 
 
 DAYS = ("", "2010", "2011", "2012")

@@ -15,7 +15,7 @@ from portal import db
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound
 from portal.works import exports
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import CoOwner, Kind, OtherTitle, WorkRow, from_json
 from portal.works.formats import tdmrep
 from tests.application.html_checks import page, text_of
@@ -145,7 +145,7 @@ def test_the_json_of_a_submission_has_its_digest(database):
 def test_no_field_of_a_table_is_a_live_formula():
     live = "=1+1"
     texts = ("title", "title_ja", "title_en", "romanised", "reading", "url", "code", "notice", "reservation")
-    rows = Works.of(
+    rows = WorkColumns.of(
         [WorkRow(**dict.fromkeys(texts, live), co_owners=(CoOwner(live),), other_titles=(OtherTitle(live),))]
     )
     given_ = exports.Content(rows, HOLDER)

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import POLICY, Permission, Role
 from portal.works import service as works
 from portal.works.fields.columns import Column
@@ -86,7 +86,7 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(stage):
 def test_another_file_uploaded_meanwhile_is_not_confirmed_unseen(lite):
     kept = upload(lite, lite.one)
     upload(lite, lite.one, b"Title\nOther\n")
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(works.confirm_upload, lite.one, **lite.here(lite.one), shown=kept.id)
     assert lite.list(lite.one).count == 0
     db.run(works.discard_upload, lite.one, **lite.here(lite.one))
@@ -156,11 +156,11 @@ def test_single_rows_are_changed_added_and_deleted(stage):
     assert db.run(works.save_row, stage.one, **here, cells={Column.title_main: "New"}, shown=2) == 3
     db.run(works.delete_row, stage.one, **here, number=2, shown=3)
     assert rows_of(stage, stage.one) == [(1, "霧"), (3, "New")]
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(works.save_row, stage.one, **here, cells=cells, number=1, shown=3)
     with pytest.raises(NotFound):
         db.run(works.save_row, stage.one, **here, cells=cells, number=2, shown=4)
-    with pytest.raises(Invalid) as refused:
+    with pytest.raises(ValidationError) as refused:
         db.run(
             works.save_row,
             stage.one,
@@ -191,7 +191,7 @@ def test_the_whole_way_of_a_list(stage):
     ):
         with pytest.raises(Conflict):
             change()
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(works.return_, stage.staff, **here, submission_id=first.id, reason=" ")
     returned = db.run(
         works.return_, stage.staff, **here, submission_id=first.id, reason="The year is missing."
@@ -206,7 +206,7 @@ def test_the_whole_way_of_a_list(stage):
     assert (latest.id, latest.state) == (first.id, ListState.returned)  # until the next one
     second = stage.submit(stage.one)
     assert (second.number, second.count, stage.list(stage.one).reason) == (2, 2, None)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(works.accept, stage.staff, **here, submission_id=first.id)
     assert db.run(works.accept, stage.staff, **here, submission_id=second.id).state is ListState.accepted
     with pytest.raises(Conflict):
@@ -249,7 +249,7 @@ def test_what_is_submitted_is_what_was_shown(lite):
     digests, count = db.read(works.what_would_be_submitted, lite.one, **lite.here(lite.one))
     version = lite.list(lite.one).version
     lite.fill(lite.one, ROCKET)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         lite.submit(lite.one, shown=version)
     lite.fill(lite.one, MIST)
     found = lite.submit(lite.one, shown=version + 2)
@@ -259,7 +259,7 @@ def test_what_is_submitted_is_what_was_shown(lite):
 @pytest.mark.parametrize("consent", ["", "everywhere", None])
 def test_where_the_works_may_be_listed_must_be_said(lite, consent):
     lite.fill(lite.one, MIST)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         lite.submit(lite.one, consent)
 
 
@@ -267,7 +267,7 @@ def test_an_empty_list_is_not_submitted(lite):
     with pytest.raises(NotFound):
         lite.submit(lite.one)
     lite.fill(lite.one)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         lite.submit(lite.one)
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from portal import db
 from portal.api.auth import tokens
 from portal.api.models import TokenKind
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.identity import rate_limits
 
 
-def enter(act: Act, secret: str, kind: TokenKind) -> tokens.Caller:
+def enter(act: Actor, secret: str, kind: TokenKind) -> tokens.Caller:
     """Whose *secret* it is. Raises `TokenNeeded`; `TooMany` instead after many wrong ones from one place.
 
     A right one never waits: it cannot be guessed, and calendar services ask for many from one address.

@@ -16,7 +16,7 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.auth.bearer import enter
 from portal.api.models import TokenKind
-from portal.web.context import current_act
+from portal.web.context import current_actor
 
 _METHODS: Final = ("client_secret_basic", "client_secret_post")
 
@@ -36,7 +36,7 @@ class _Client:
 
     def check_client_secret(self, secret: str) -> bool:
         try:
-            caller = enter(current_act(), secret, TokenKind.client)
+            caller = enter(current_actor(), secret, TokenKind.client)
         except tokens.TokenNeeded:
             return False
         self.scopes = caller.scopes
@@ -56,7 +56,7 @@ class _Client:
 
 def _keep(token: Mapping[str, Any], request: Any) -> None:
     secret, scopes = token["access_token"], token["scope"].split()
-    db.run(tokens.keep_access, current_act(), token_id=request.client.id, secret=secret, scopes=scopes)
+    db.run(tokens.keep_access, current_actor(), token_id=request.client.id, secret=secret, scopes=scopes)
 
 
 def token_response() -> Response:

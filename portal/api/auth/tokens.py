@@ -20,10 +20,10 @@ from portal import db
 from portal.api.models import AccessToken, ApiToken, TokenKind
 from portal.api.rest.scopes import Scope
 from portal.audit import log
-from portal.core.actor import Act, about_of, about_typed, require
+from portal.core.actor import Actor, about_typed, require_permission, step_up_binding
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem, Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, PortalError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -40,7 +40,7 @@ _TAKEN_BACK: Final = identity.taken_back_since(ApiToken.created_by, ApiToken.cre
 """Whoever was in the account until then may have made the token."""
 
 
-class TokenNeeded(Refused):
+class TokenNeeded(PortalError):
     """The request carries no token, or one that is unknown, revoked or past its time."""
 
     status: ClassVar[int] = 401
@@ -48,7 +48,7 @@ class TokenNeeded(Refused):
 
     def __init__(self) -> None:
         super().__init__(
-            say("Send a valid token in the header Authorization: Bearer …; staff make their own.")
+            msg("Send a valid token in the header Authorization: Bearer …; staff make their own.")
         )
 
 
@@ -81,7 +81,7 @@ class Caller:
     """A program that has shown its secret. ``is_noted``: whether its last use is written down already."""
 
     token_id: str
-    act: Act
+    act: Actor
     scopes: frozenset[str]
     is_noted: bool
 
@@ -91,59 +91,63 @@ class Caller:
 
 def create(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     name: str,
     valid_for: timedelta,
     scopes: Collection[Scope],
     client: bool = False,
 ) -> Made:
-    """A token, or an OAuth *client*, of the seat acted from, for at most 366 days. Raises `Invalid`."""
-    require(act, Permission.token_manage, about=about_typed(about_of("new"), scopes))
+    """A token, or an OAuth *client*, of the seat acted from, for at most 366 days. Raises `ValidationError`."""
+    require_permission(act, Permission.token_manage, about=about_typed(step_up_binding("new"), scopes))
     if not name.strip() or len(name) > 200:
-        raise Invalid([Problem("name", say("Say in at most 200 characters what the token is for."))])
+        raise ValidationError(
+            [FieldError("name", msg("Say in at most 200 characters what the token is for."))]
+        )
     if not timedelta(0) < valid_for <= LONGEST:
-        raise Invalid([Problem("days", say("A token is valid for at most a year."))])
+        raise ValidationError([FieldError("days", msg("A token is valid for at most a year."))])
     if not scopes:
-        raise Invalid([Problem("scopes", say("Choose at least one thing that the program may do."))])
+        raise ValidationError(
+            [FieldError("scopes", msg("Choose at least one thing that the program may do."))]
+        )
     return _add(
         session, act, TokenKind.client if client else TokenKind.bearer, name.strip(), valid_for, scopes
     )
 
 
-def revoke(session: Session, act: Act, *, token_id: str) -> None:
+def revoke(session: Session, act: Actor, *, token_id: str) -> None:
     """Make one's own token useless; an administrator anybody's. Raises `NotFound`, `Conflict` if it is."""
-    require(act, Permission.token_manage, about=about_of(token_id))
+    require_permission(act, Permission.token_manage, about=step_up_binding(token_id))
     row = db.lock(session, ApiToken, token_id)
     if row.created_by != act.person_id and not _oversees(act):
         raise NotFound
     if row.revoked_at is not None:
-        raise Conflict(say("This token was revoked before."))
+        raise Conflict(msg("This token was revoked before."))
     _revoke(session, act, row)
 
 
-def tokens(session: Session, act: Act) -> tuple[TokenView, ...]:
+def tokens(session: Session, act: Actor) -> tuple[TokenView, ...]:
     """One's own tokens and clients, for an administrator everybody's; the newest first."""
-    require(act, Permission.token_manage, to_look=True)
+    require_permission(act, Permission.token_manage, to_look=True)
     query = sa.select(ApiToken).where(ApiToken.kind != TokenKind.calendar).order_by(ApiToken.id.desc())
     if not _oversees(act):
         query = query.where(ApiToken.created_by == act.person_id)
     return tuple(_view(session, act, row) for row in session.scalars(query).all())
 
 
-def subscribe(session: Session, act: Act) -> Made:
+def subscribe(session: Session, act: Actor) -> Made:
     """The secret for the address of this seat's calendar, good for a year; the one before ends."""
     unsubscribe(session, act)
     return _add(session, act, TokenKind.calendar, "", LONGEST, ())
 
 
-def unsubscribe(session: Session, act: Act) -> None:
+def unsubscribe(session: Session, act: Actor) -> None:
     """End the address of this seat's calendar, if there is one."""
     for row in session.scalars(_calendars(session, act)).all():
         _revoke(session, act, row)
 
 
-def subscription(session: Session, act: Act) -> TokenView | None:
+def subscription(session: Session, act: Actor) -> TokenView | None:
     """The address of this seat's calendar, while it works."""
     row = session.scalars(_calendars(session, act)).first()
     return _view(session, act, row) if row else None
@@ -152,7 +156,7 @@ def subscription(session: Session, act: Act) -> TokenView | None:
 # --- programs -------------------------------------------------------------------------------------
 
 
-def caller(session: Session, act: Act, *, secret: str, kind: TokenKind = TokenKind.bearer) -> Caller:
+def caller(session: Session, act: Actor, *, secret: str, kind: TokenKind = TokenKind.bearer) -> Caller:
     """Who shows this *secret* of this *kind*; *act* says when and from where. Raises `TokenNeeded`.
 
     An access token of OAuth is a bearer token, for as long as its client is good.
@@ -165,20 +169,26 @@ def caller(session: Session, act: Act, *, secret: str, kind: TokenKind = TokenKi
     if row is None or (seat := _seat_in_force(session, row, act.at)) is None:
         raise TokenNeeded
     acting = replace(
-        act, person_id=seat.person_id, person_name=seat.person_name, member_id=seat.member_id,
-        roles=seat.roles, authority="", factors=(), proof=None,
+        act,
+        person_id=seat.person_id,
+        person_name=seat.person_name,
+        member_id=seat.member_id,
+        roles=seat.roles,
+        authority="",
+        factors=(),
+        proof=None,
         language=seat.language if kind is TokenKind.calendar else act.language,
-    )  # fmt: skip
+    )
     is_noted = row.last_used_at is not None and act.at - row.last_used_at < NOTED_EVERY
     return Caller(row.id, acting, frozenset(access.scopes if access else row.scopes), is_noted)
 
 
-def note_use(session: Session, act: Act, *, token_id: str) -> None:
+def note_use(session: Session, act: Actor, *, token_id: str) -> None:
     """Write down that it is used now."""
     session.execute(sa.update(ApiToken).where(ApiToken.id == token_id).values(last_used_at=act.at))
 
 
-def keep_access(session: Session, act: Act, *, token_id: str, secret: str, scopes: Collection[str]) -> None:
+def keep_access(session: Session, act: Actor, *, token_id: str, secret: str, scopes: Collection[str]) -> None:
     """Let *secret* stand for the client *token_id* during `ACCESS`; those of it that are over go."""
     session.execute(
         sa.delete(AccessToken).where(AccessToken.token_id == token_id, AccessToken.expires_at <= act.at)
@@ -197,18 +207,18 @@ def new_secret() -> str:
 # --- the worker -------------------------------------------------------------------------------------
 
 
-def has_forfeited(session: Session, act: Act) -> bool:
+def has_forfeited(session: Session, act: Actor) -> bool:
     """Whether `revoke_forfeited` would find something."""
     return bool(_forfeited(session, act))
 
 
-def revoke_forfeited(session: Session, act: Act) -> None:
+def revoke_forfeited(session: Session, act: Actor) -> None:
     """Revoke what is refused already because its account was taken back: a token outlasts that memory."""
     for row in _forfeited(session, act):
         _revoke(session, act, row)
 
 
-def _forfeited(session: Session, act: Act) -> Sequence[ApiToken]:
+def _forfeited(session: Session, act: Actor) -> Sequence[ApiToken]:
     query = sa.select(ApiToken).where(
         ApiToken.revoked_at.is_(None), ApiToken.expires_at > act.at, _TAKEN_BACK
     )
@@ -219,14 +229,20 @@ def _forfeited(session: Session, act: Act) -> Sequence[ApiToken]:
 
 
 def _add(
-    session: Session, act: Act, kind: TokenKind, name: str, valid_for: timedelta, scopes: Collection[Scope]
+    session: Session, act: Actor, kind: TokenKind, name: str, valid_for: timedelta, scopes: Collection[Scope]
 ) -> Made:
     secret = new_secret()
     row = ApiToken(
-        id=new_id(), kind=kind, token_hash=digest_bytes(secret.encode()), name=name,
-        scopes=sorted({one.value for one in scopes}), seat_id=_own_seat(session, act),
-        created_by=act.person_id, created_at=act.at, expires_at=act.at + valid_for,
-    )  # fmt: skip
+        id=new_id(),
+        kind=kind,
+        token_hash=digest_bytes(secret.encode()),
+        name=name,
+        scopes=sorted({one.value for one in scopes}),
+        seat_id=_own_seat(session, act),
+        created_by=act.person_id,
+        created_at=act.at,
+        expires_at=act.at + valid_for,
+    )
     session.add(row)
     session.flush()
     told = {"days": valid_for.days, "kind": kind.value, "scopes": row.scopes}
@@ -234,24 +250,24 @@ def _add(
     return Made(row.id, kind, secret)
 
 
-def _revoke(session: Session, act: Act, row: ApiToken) -> None:
+def _revoke(session: Session, act: Actor, row: ApiToken) -> None:
     row.revoked_at = act.at
     log.append(session, act, "api:token:revoked", row.id, {})
 
 
-def _oversees(act: Act) -> bool:
+def _oversees(act: Actor) -> bool:
     return bool(act.roles & {Role.administrator, Role.system})
 
 
-def _own_seat(session: Session, act: Act) -> str:
+def _own_seat(session: Session, act: Actor) -> str:
     for seat in members.seats_of(session, act.person_id or ""):
         if seat.member_id == act.member_id:
             return seat.id
     raise Forbidden
 
 
-def _calendars(session: Session, act: Act) -> sa.Select[ApiToken]:
-    require(act, Permission.calendar_subscribe)
+def _calendars(session: Session, act: Actor) -> sa.Select[ApiToken]:
+    require_permission(act, Permission.calendar_subscribe)
     return sa.select(ApiToken).where(
         ApiToken.seat_id == _own_seat(session, act),
         ApiToken.kind == TokenKind.calendar,
@@ -270,9 +286,16 @@ def _seat_in_force(session: Session, row: ApiToken, at: datetime) -> members.Sea
     return seat if seat.ended_at is None and not seat.rests else None
 
 
-def _view(session: Session, act: Act, row: ApiToken) -> TokenView:
+def _view(session: Session, act: Actor, row: ApiToken) -> TokenView:
     owner = identity.people(session, [row.created_by])[row.created_by].name if row.created_by else ""
     return TokenView(
-        row.id, TokenKind(row.kind), row.name, owner, tuple(row.scopes), row.expires_at, row.revoked_at,
-        row.last_used_at, _seat_in_force(session, row, act.at) is not None,
-    )  # fmt: skip
+        row.id,
+        TokenKind(row.kind),
+        row.name,
+        owner,
+        tuple(row.scopes),
+        row.expires_at,
+        row.revoked_at,
+        row.last_used_at,
+        _seat_in_force(session, row, act.at) is not None,
+    )

@@ -16,9 +16,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.api.models import KeptAnswer
-from portal.core.actor import Act
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 
 KEPT: Final = timedelta(hours=24)
 
@@ -32,8 +32,8 @@ class Key:
     request: str
 
 
-def once(session: Session, act: Act, key: Key, do: Callable[[], str]) -> tuple[str, bool]:
-    """The answer of *do*, and whether it is an earlier one. Raises `Invalid` for a key of another request."""
+def once(session: Session, act: Actor, key: Key, do: Callable[[], str]) -> tuple[str, bool]:
+    """The answer of *do*, and whether it is an earlier one. Raises `ValidationError` for a key of another request."""
     # Else the second of two at once could be refused for what the first has done, and not get its answer.
     db.in_turn(session, f"api:{key.token_id}:{key.text}")
     kept = session.get(KeptAnswer, (key.token_id, key.text))
@@ -44,17 +44,17 @@ def once(session: Session, act: Act, key: Key, do: Callable[[], str]) -> tuple[s
         )
         return answer, False
     if kept.request != key.request:
-        raise Invalid(
-            [Problem("Idempotency-Key", say("This key was used for another request. Take a new one."))]
+        raise ValidationError(
+            [FieldError("Idempotency-Key", msg("This key was used for another request. Take a new one."))]
         )
     return kept.answer, True
 
 
-def is_past(session: Session, act: Act) -> bool:
+def is_past(session: Session, act: Actor) -> bool:
     """Whether `sweep` would find something."""
     return session.scalar(sa.select(KeptAnswer.key).where(KeptAnswer.at < act.at - KEPT).limit(1)) is not None
 
 
-def sweep(session: Session, act: Act) -> None:
+def sweep(session: Session, act: Actor) -> None:
     """Forget the answers that are older than `KEPT`."""
     session.execute(sa.delete(KeptAnswer).where(KeptAnswer.at < act.at - KEPT))

@@ -14,10 +14,10 @@ from typing import Any, Final, TypeVar, get_args, get_type_hints
 
 from pydantic import TypeAdapter
 
-from portal.api.rest.schemas import Download, Given, Page, Paging, Shown
+from portal.api.rest.schemas import Download, Page, Paging, RequestModel, ResponseModel
 from portal.api.rest.scopes import Scope
-from portal.core.actor import Act
-from portal.core.i18n.messages import Sentence
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage
 
 PREFIX: Final = "/api/v1"
 TOKEN_PATH: Final = "/api/oauth/token"  # noqa: S105 - an address
@@ -26,7 +26,7 @@ KEY: Final = r"^[!-~]{1,200}$"
 WITH_FILE: Final = 64 << 20
 """Bytes of a request that holds a file."""
 
-F = TypeVar("F", bound=Callable[..., Shown | Download | None])
+F = TypeVar("F", bound=Callable[..., ResponseModel | Download | None])
 
 
 @dataclass(frozen=True)
@@ -41,11 +41,11 @@ class Operation:
     method: str
     path: str
     scope: Scope | None
-    summary: Sentence
+    summary: LazyMessage
     creates: str | None = None
     asks: bool = False
     most_bytes: int = 1 << 20
-    counted: Callable[[Act], None] | None = None
+    counted: Callable[[Actor], None] | None = None
 
     @cached_property
     def takes(self) -> Mapping[str, Any]:
@@ -62,7 +62,7 @@ class Operation:
         return {name: TypeAdapter(self.takes[name]) for name in re.findall(r"\{(\w+)\}", self.path)}
 
     @property
-    def body(self) -> type[Given] | None:
+    def body(self) -> type[RequestModel] | None:
         return self.takes.get("body")
 
     @property
@@ -70,18 +70,18 @@ class Operation:
         return self.takes.get("paging")
 
     @property
-    def answer(self) -> type[Shown] | None:
+    def answer(self) -> type[ResponseModel] | None:
         """The shape of its JSON; None where it gives a file, or nothing."""
         result = self.takes["return"]
-        return result if issubclass(result, Shown) else None
+        return result if issubclass(result, ResponseModel) else None
 
     @property
-    def item(self) -> type[Shown]:
+    def item(self) -> type[ResponseModel]:
         """The shape of one line of its answer: that of the items, if it is a list."""
         assert self.answer is not None
         if not issubclass(self.answer, Page):
             return self.answer
-        item: type[Shown] = get_args(self.answer.model_fields["items"].annotation)[0]
+        item: type[ResponseModel] = get_args(self.answer.model_fields["items"].annotation)[0]
         return item
 
     @property
@@ -104,10 +104,10 @@ class Group:
     """The operations on one kind of things; ``name`` is their tag in OpenAPI."""
 
     name: str
-    title: Sentence
+    title: LazyMessage
     operations: list[Operation] = field(default_factory=list)
 
-    def at(self, address: str, scope: Scope | None, summary: Sentence, **more: Any) -> Callable[[F], F]:
+    def at(self, address: str, scope: Scope | None, summary: LazyMessage, **more: Any) -> Callable[[F], F]:
         """Declare an operation at *address* (``GET /members/{member_id}``); *more* as in `Operation`."""
         method, path = address.split()
 

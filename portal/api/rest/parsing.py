@@ -10,19 +10,20 @@ from typing import Final, TypeVar
 from pydantic import TypeAdapter, ValidationError
 from pydantic_core import ErrorDetails
 
-from portal.api.rest.schemas import Given
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.api.rest.schemas import RequestModel
+from portal.core.errors import FieldError, NotFound
+from portal.core.errors import ValidationError as Invalid
+from portal.core.i18n.messages import LazyMessage, msg
 
-G = TypeVar("G", bound=Given)
+G = TypeVar("G", bound=RequestModel)
 _TOLD: Final = 50
 """Problems at most in one answer."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
 _SENTENCES: Final = {
-    "missing": say("Please fill this in."),
-    "string_too_short": say("Please fill this in."),
-    "extra_forbidden": say("There is no field of this name."),
-    "json_invalid": say("This is no JSON in UTF-8."),
+    "missing": msg("Please fill this in."),
+    "string_too_short": msg("Please fill this in."),
+    "extra_forbidden": msg("There is no field of this name."),
+    "json_invalid": msg("This is no JSON in UTF-8."),
 }
 
 
@@ -62,29 +63,29 @@ def path(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping[str, str]) -> di
         raise NotFound from None
 
 
-def unfit(rule: str) -> Sentence:
+def unfit(rule: str) -> LazyMessage:
     """That a value breaks this *rule* of the OpenAPI document."""
-    return say("This value is not as the description of the API asks (%(rule)s).", rule=rule)
+    return msg("This value is not as the description of the API asks (%(rule)s).", rule=rule)
 
 
 def _malformed(error: ValidationError) -> Malformed:
     found = error.errors(include_input=False)[:_TOLD]
-    return Malformed(Problem(".".join(map(str, one["loc"])), _sentence(one)) for one in found)
+    return Malformed(FieldError(".".join(map(str, one["loc"])), _sentence(one)) for one in found)
 
 
-def _sentence(error: ErrorDetails) -> Sentence:
+def _sentence(error: ErrorDetails) -> LazyMessage:
     kind = error["type"]
     return _SENTENCES.get(kind) or unfit(" ".join(map(str, [kind, *error.get("ctx", {}).values()])))
 
 
-def _unkept(value: object, path: tuple[str, ...]) -> Iterator[Problem]:
+def _unkept(value: object, path: tuple[str, ...]) -> Iterator[FieldError]:
     """What forms stop at the door too: control characters, and years that are slips."""
     if isinstance(value, dict | list):
         for key, one in value.items() if isinstance(value, dict) else enumerate(value):
             yield from _unkept(one, (*path, str(key)))
     elif isinstance(value, str) and _CONTROL.search(value):
-        yield Problem(
-            ".".join(path), say("There are invisible control characters in this text; type it again.")
+        yield FieldError(
+            ".".join(path), msg("There are invisible control characters in this text; type it again.")
         )
     elif isinstance(value, datetime) and not 1990 <= value.year <= 2100:
-        yield Problem(".".join(path), say("Give a date between the years 1990 and 2100."))
+        yield FieldError(".".join(path), msg("Give a date between the years 1990 and 2100."))

@@ -13,8 +13,8 @@ from typing import Annotated, Any, ClassVar, Final, Generic, Self, TypeVar
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 
 from portal.core.digest import digest_bytes
-from portal.core.errors import Invalid, Problem, Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, PortalError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.parsing import instant_of
 
 MOST: Final = 500
@@ -57,13 +57,13 @@ Paragraphs = Annotated[
 Texts = Annotated[dict[str, str], Field(description="By language (BCP 47).")]
 
 
-class Given(BaseModel):
+class RequestModel(BaseModel):
     """What a program sends. A field that is not known is refused: a slip in its name would lose its value."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
 
-class Shown(BaseModel):
+class ResponseModel(BaseModel):
     """What a program is told: the fields that are named here, and nothing else of a room's value."""
 
     model_config = ConfigDict(from_attributes=True, frozen=True, defer_build=True)
@@ -76,13 +76,13 @@ class Shown(BaseModel):
         )
 
 
-class Reason(Given):
+class Reason(RequestModel):
     """Why, in words that the members concerned read."""
 
     reason: Prose
 
 
-class Upload(Given):
+class Upload(RequestModel):
     """A file."""
 
     name: Annotated[str, Field(min_length=1, max_length=200)]
@@ -94,11 +94,11 @@ class Upload(Given):
         return "".join(one for one in self.name if one.isprintable())
 
     def read(self) -> bytes:
-        """The bytes. Raises `Invalid`."""
+        """The bytes. Raises `ValidationError`."""
         try:
             return base64.b64decode(self.content, validate=True)
         except ValueError:
-            raise Invalid([Problem("content", say("Give the file’s bytes in base64."))]) from None
+            raise ValidationError([FieldError("content", msg("Give the file’s bytes in base64."))]) from None
 
 
 @dataclass(frozen=True)
@@ -111,17 +111,17 @@ class Download:
 
 # --- pages ----------------------------------------------------------------------------------------
 
-S = TypeVar("S", bound=Shown)
+S = TypeVar("S", bound=ResponseModel)
 
 
-class Page(Shown, Generic[S]):
+class Page(ResponseModel, Generic[S]):
     """A part of a list."""
 
     items: list[S]
     next_cursor: Annotated[str | None, Field(description="The `cursor` of the next page; null on the last.")]
 
 
-class Paging(Given):
+class Paging(RequestModel):
     """Which part of a list. A cursor is the key of the last item seen: what is added shifts nothing."""
 
     limit: Annotated[int, Field(ge=1, le=MOST, description="Items at most.")] = 100
@@ -155,17 +155,17 @@ class Counting(Paging):
 # --- versions (RFC 9110 §13.1.1) ------------------------------------------------------------------
 
 
-class Moved(Refused):
+class Moved(PortalError):
     """The thing is not what the program read."""
 
     status: ClassVar[int] = 412
     code: ClassVar[str] = "stale"
 
     def __init__(self) -> None:
-        super().__init__(say("It has changed since you read it. Read it again, and send its new ETag."))
+        super().__init__(msg("It has changed since you read it. Read it again, and send its new ETag."))
 
 
-def json_text(shown: Shown) -> str:
+def json_text(shown: ResponseModel) -> str:
     """An answer as it is sent."""
     return shown.model_dump_json(serialize_as_any=True)
 
@@ -181,7 +181,7 @@ class IfMatch:
 
     holds_for: Callable[[str], bool]
 
-    def require(self, present: Shown) -> None:
+    def require(self, present: ResponseModel) -> None:
         """Raise `Moved` unless *present*, as a GET would give it, is one of them."""
         if not self.holds_for(etag_of(json_text(present))):
             raise Moved

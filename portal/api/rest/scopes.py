@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 class Scope(StrEnum):
@@ -27,18 +27,18 @@ class Scope(StrEnum):
     log_read = "log:read"
 
 
-WORDS: Final[Mapping[Scope, Sentence]] = {
-    Scope.members_read: say("Read members, seats and invitations"),
-    Scope.members_write: say("Change the registry, follow invitations up"),
-    Scope.campaigns_read: say("Read campaigns and exhibits"),
-    Scope.campaigns_write: say("Run campaigns, add exhibits"),
-    Scope.works_read: say("Read submitted works"),
-    Scope.works_write: say("Accept and return works lists"),
-    Scope.letters_read: say("Read drafts, revisions and issued letters"),
-    Scope.letters_write: say("Draft letters, publish revisions and issued letters"),
-    Scope.rounds_read: say("Read votes, and who has answered"),
-    Scope.rounds_write: say("Open, extend and end votes"),
-    Scope.deliveries_read: say("Read deliveries, responses and inquiries"),
-    Scope.deliveries_write: say("Record deliveries and responses"),
-    Scope.log_read: say("Read the log, and to whom mail was sent"),
+WORDS: Final[Mapping[Scope, LazyMessage]] = {
+    Scope.members_read: msg("Read members, seats and invitations"),
+    Scope.members_write: msg("Change the registry, follow invitations up"),
+    Scope.campaigns_read: msg("Read campaigns and exhibits"),
+    Scope.campaigns_write: msg("Run campaigns, add exhibits"),
+    Scope.works_read: msg("Read submitted works"),
+    Scope.works_write: msg("Accept and return works lists"),
+    Scope.letters_read: msg("Read drafts, revisions and issued letters"),
+    Scope.letters_write: msg("Draft letters, publish revisions and issued letters"),
+    Scope.rounds_read: msg("Read votes, and who has answered"),
+    Scope.rounds_write: msg("Open, extend and end votes"),
+    Scope.deliveries_read: msg("Read deliveries, responses and inquiries"),
+    Scope.deliveries_write: msg("Record deliveries and responses"),
+    Scope.log_read: msg("Read the log, and to whom mail was sent"),
 }

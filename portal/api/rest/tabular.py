@@ -6,9 +6,9 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, get_args
 
-from portal.api.rest.schemas import Shown
+from portal.api.rest.schemas import ResponseModel
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import LANGUAGES, say
+from portal.core.i18n.messages import LANGUAGES, msg
 from portal.lib.spreadsheets.writer import workbook
 from portal.works.formats.spreadsheet import csv_file
 
@@ -22,7 +22,7 @@ _CELL_CHARACTERS: Final = 32_767
 Items = Sequence[Mapping[str, Any]]
 
 
-def columns(shape: type[Shown], items: Items) -> Iterator[str]:
+def columns(shape: type[ResponseModel], items: Items) -> Iterator[str]:
     """The headings, from the shape: ``id``, ``names.ja``, ``proof.name``; an empty list has them too.
 
     A text has a column for each language of the portal, and for any other that *items* hold.
@@ -34,7 +34,7 @@ def columns(shape: type[Shown], items: Items) -> Iterator[str]:
         if kind == dict[str, str]:
             others = {language for texts in within for language in texts} - set(LANGUAGES)
             yield from (f"{name}.{language}" for language in (*LANGUAGES, *sorted(others)))
-        elif isinstance(kind, type) and issubclass(kind, Shown):
+        elif isinstance(kind, type) and issubclass(kind, ResponseModel):
             yield from (f"{name}.{inner}" for inner in columns(kind, within))
         else:
             yield name
@@ -56,5 +56,5 @@ def file(kind: str, name: str, headings: Sequence[str], cells: Sequence[Sequence
     if kind == "csv":
         return csv_file([headings, *cells])
     if len(cells) >= _SHEET_ROWS or any(len(cell) > _CELL_CHARACTERS for row in cells for cell in row):
-        raise Conflict(say("This is more than a sheet or one of its cells holds. Take CSV."))
+        raise Conflict(msg("This is more than a sheet or one of its cells holds. Take CSV."))
     return workbook(name, headings, cells)

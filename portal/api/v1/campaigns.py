@@ -10,7 +10,6 @@ from portal.api.rest.operations import WITH_FILE, Group
 from portal.api.rest.schemas import (
     Address,
     Download,
-    Given,
     Id,
     IfMatch,
     Instant,
@@ -20,25 +19,26 @@ from portal.api.rest.schemas import (
     Paging,
     Paragraphs,
     Prose,
-    Shown,
+    RequestModel,
+    ResponseModel,
     Texts,
     Upload,
 )
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.evidence import service as evidence
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.members import service as members
 
-api = Group("campaigns", say("Campaigns"))
+api = Group("campaigns", msg("Campaigns"))
 READ, WRITE = Scope.campaigns_read, Scope.campaigns_write
 
 
-class AddresseeEntry(Given):
+class AddresseeEntry(RequestModel):
     """To whom the letters go; texts by language."""
 
     names: Lines
@@ -48,7 +48,7 @@ class AddresseeEntry(Given):
     email: Annotated[str, Field(max_length=320)] | None = None
 
 
-class CampaignEntry(Given):
+class CampaignEntry(RequestModel):
     """All that is said of a campaign; texts by language."""
 
     title: Lines
@@ -63,7 +63,7 @@ class CampaignEntry(Given):
         return values
 
 
-class Addressee(Shown):
+class Addressee(ResponseModel):
     """To whom the letters go."""
 
     names: Texts
@@ -73,7 +73,7 @@ class Addressee(Shown):
     email: str | None
 
 
-class Campaign(Shown):
+class Campaign(ResponseModel):
     """One dispute with one addressee."""
 
     id: str
@@ -85,26 +85,26 @@ class Campaign(Shown):
     created_at: datetime
 
 
-class StageMove(Given):
+class StageMove(RequestModel):
     """Where a campaign goes, and what moved it."""
 
     stage: campaigns.Stage
     reason: Annotated[str, Field(max_length=2_000)] = ""
 
 
-class Asking(Given):
+class Asking(RequestModel):
     """Members that are to be asked."""
 
     member_ids: Annotated[list[Id], Field(max_length=5_000)]
 
 
-class Asked(Shown):
+class Asked(ResponseModel):
     """How many members were asked that had not been before."""
 
     asked: int
 
 
-class Participant(Shown):
+class Participant(ResponseModel):
     """A member that was asked to take part."""
 
     campaign_id: str
@@ -116,7 +116,7 @@ class Participant(Shown):
     reason: str | None
 
 
-class ExhibitEntry(Given):
+class ExhibitEntry(RequestModel):
     """An observed output with its file; texts by language."""
 
     title: Lines
@@ -131,7 +131,7 @@ class ExhibitEntry(Given):
     )
 
 
-class Exhibit(Shown):
+class Exhibit(ResponseModel):
     """One observed output; `size` in bytes."""
 
     id: str
@@ -153,62 +153,62 @@ def _campaign(view: campaigns.CampaignView) -> Campaign:
     return Campaign.of(view, addressee={**texts, "email": view.addressee.get("email")})
 
 
-@api.at("GET /campaigns", READ, say("List the campaigns"))
-def list_campaigns(session: Session, act: Act, paging: Paging) -> Page[Campaign]:
+@api.at("GET /campaigns", READ, msg("List the campaigns"))
+def list_campaigns(session: Session, act: Actor, paging: Paging) -> Page[Campaign]:
     """The oldest first."""
     return paging.page(map(_campaign, campaigns.list_for(session, act)))
 
 
-@api.at("POST /campaigns", WRITE, say("Open a campaign"), creates="/campaigns/{id}")
-def create_campaign(session: Session, act: Act, body: CampaignEntry) -> Campaign:
+@api.at("POST /campaigns", WRITE, msg("Open a campaign"), creates="/campaigns/{id}")
+def create_campaign(session: Session, act: Actor, body: CampaignEntry) -> Campaign:
     """At the stage of quiet outreach; no member hears of it yet."""
     return _campaign(campaigns.create(session, act, **body.values()))
 
 
-@api.at("GET /campaigns/{campaign_id}", READ, say("Read a campaign"))
-def get_campaign(session: Session, act: Act, campaign_id: Id) -> Campaign:
+@api.at("GET /campaigns/{campaign_id}", READ, msg("Read a campaign"))
+def get_campaign(session: Session, act: Actor, campaign_id: Id) -> Campaign:
     """With its addressee and stage."""
     return _campaign(campaigns.get(session, act, campaign_id))
 
 
-@api.at("PUT /campaigns/{campaign_id}", WRITE, say("Change a campaign"))
+@api.at("PUT /campaigns/{campaign_id}", WRITE, msg("Change a campaign"))
 def edit_campaign(
-    session: Session, act: Act, campaign_id: Id, body: CampaignEntry, if_match: IfMatch
+    session: Session, act: Actor, campaign_id: Id, body: CampaignEntry, if_match: IfMatch
 ) -> Campaign:
     """Replaces the whole entry. A vote that is open keeps the addressee it was opened with."""
-    campaigns.hold(session, campaign_id)
+    campaigns.lock_campaign(session, campaign_id)
     if_match.require(get_campaign(session, act, campaign_id))
     return _campaign(campaigns.edit(session, act, campaign_id=campaign_id, **body.values()))
 
 
-@api.at("POST /campaigns/{campaign_id}/stage", WRITE, say("Move a campaign to another stage"))
-def move_stage(session: Session, act: Act, campaign_id: Id, body: StageMove) -> Campaign:
+@api.at("POST /campaigns/{campaign_id}/stage", WRITE, msg("Move a campaign to another stage"))
+def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -> Campaign:
     """409 for a step that the ladder does not have."""
     return _campaign(campaigns.move_stage(session, act, campaign_id=campaign_id, **body.model_dump()))
 
 
-@api.at("GET /campaigns/{campaign_id}/participants", READ, say("List who was asked to take part"))
-def list_participants(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Participant]:
+@api.at("GET /campaigns/{campaign_id}/participants", READ, msg("List who was asked to take part"))
+def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Participant]:
     """With what each has answered."""
-    require(act, Permission.board_read)
+    require_permission(act, Permission.board_read)
     found = campaigns.participants(session, campaigns.get(session, act, campaign_id).id)
     names = members.member_names(session, [one.member_id for one in found])
     shown = (Participant.of(one, campaign_id=campaign_id, names=names[one.member_id]) for one in found)
     return paging.page(shown, lambda one: one.member_id)
 
 
-@api.at("POST /campaigns/{campaign_id}/participants", WRITE, say("Ask members to take part"))
-def ask_members(session: Session, act: Act, campaign_id: Id, body: Asking) -> Asked:
+@api.at("POST /campaigns/{campaign_id}/participants", WRITE, msg("Ask members to take part"))
+def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> Asked:
     """Their people get a mail. Who was asked before is left alone."""
     if set(body.member_ids) - members.members(session, body.member_ids).keys():
-        raise Invalid([Problem("member_ids", say("There is no such member in the registry."))])
+        raise ValidationError([FieldError("member_ids", msg("There is no such member in the registry."))])
     return Asked(
         asked=campaigns.invite_members(session, act, campaign_id=campaign_id, member_ids=body.member_ids)
     )
 
 
-@api.at("GET /campaigns/{campaign_id}/exhibits", READ, say("List the exhibits"))
-def list_exhibits(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Exhibit]:
+@api.at("GET /campaigns/{campaign_id}/exhibits", READ, msg("List the exhibits"))
+def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Exhibit]:
     """In the order in which they were added."""
     return paging.page(map(Exhibit.of, evidence.list_exhibits(session, act, campaign_id=campaign_id)))
 
@@ -216,24 +216,26 @@ def list_exhibits(session: Session, act: Act, campaign_id: Id, paging: Paging) -
 @api.at(
     "POST /campaigns/{campaign_id}/exhibits",
     WRITE,
-    say("Add an exhibit"),
+    msg("Add an exhibit"),
     creates="/exhibits/{id}",
     most_bytes=WITH_FILE,
 )
-def add_exhibit(session: Session, act: Act, campaign_id: Id, body: ExhibitEntry, house: House) -> Exhibit:
+def add_exhibit(
+    session: Session, act: Actor, campaign_id: Id, body: ExhibitEntry, house: Installation
+) -> Exhibit:
     """It gets the next number, and is never changed."""
     said = body.model_dump(exclude={"file"}) | {"data": body.file.read(), "file_name": body.file.safe_name}
     return Exhibit.of(evidence.add(session, act, campaign_id=campaign_id, files=house.files, **said))
 
 
-@api.at("GET /exhibits/{exhibit_id}", READ, say("Read an exhibit"))
-def get_exhibit(session: Session, act: Act, exhibit_id: Id) -> Exhibit:
+@api.at("GET /exhibits/{exhibit_id}", READ, msg("Read an exhibit"))
+def get_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Exhibit:
     """Without its file."""
     return Exhibit.of(evidence.exhibit(session, act, exhibit_id=exhibit_id))
 
 
-@api.at("GET /exhibits/{exhibit_id}/file", READ, say("Download an exhibit’s file"))
-def download_exhibit(session: Session, act: Act, exhibit_id: Id) -> Download:
+@api.at("GET /exhibits/{exhibit_id}/file", READ, msg("Download an exhibit’s file"))
+def download_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Download:
     """The bytes as they were given."""
     view = evidence.exhibit(session, act, exhibit_id=exhibit_id)
     return Download(view.file_name, view.sha256)

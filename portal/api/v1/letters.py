@@ -7,13 +7,24 @@ from pydantic import Field
 from sqlalchemy.orm import Session
 
 from portal.api.rest.operations import Group
-from portal.api.rest.schemas import WHOLE, Download, Given, Id, IfMatch, Page, Paging, Prose, Shown, Texts
+from portal.api.rest.schemas import (
+    WHOLE,
+    Download,
+    Id,
+    IfMatch,
+    Page,
+    Paging,
+    Prose,
+    RequestModel,
+    ResponseModel,
+    Texts,
+)
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
@@ -21,17 +32,17 @@ from portal.drafting.composition import library
 from portal.drafting.discussion import comments, proposal_queries
 from portal.letters import service as letters
 
-api = Group("letters", say("Letters"))
+api = Group("letters", msg("Letters"))
 READ, WRITE = Scope.letters_read, Scope.letters_write
 
 
-class Briefing(Given):
+class Briefing(RequestModel):
     """The facts that a letter is composed from."""
 
     brief: Annotated[str, Field(description="TOML, as `rensho rehearse --brief` takes it.")]
 
 
-class Draft(Shown):
+class Draft(ResponseModel):
     """A letter as it is written; its `id` is the `letter_id` of revisions, rounds and the issue."""
 
     id: str
@@ -44,27 +55,27 @@ class Draft(Shown):
     abandoned_at: datetime | None
 
 
-class WorkingCopy(Shown):
+class WorkingCopy(ResponseModel):
     """The text that only staff see, as it stands in the editor, and how often each language was saved."""
 
     texts: Texts
     versions: dict[str, int]
 
 
-class Rewording(Given):
+class Rewording(RequestModel):
     """The text anew; a language that is left out stays."""
 
     texts: Texts
 
 
-class Publishing(Given):
+class Publishing(RequestModel):
     """Which working copy becomes a revision, and what members are told has changed."""
 
     versions: dict[str, Annotated[int, WHOLE]]
     note: Prose
 
 
-class Revision(Shown):
+class Revision(ResponseModel):
     """A numbered text that never changes."""
 
     id: str
@@ -83,7 +94,7 @@ class RevisionText(Revision):
     document: Annotated[dict[str, Any], Field(description="`digest` is the SHA-256 of this (RFC 8785).")]
 
 
-class Comment(Shown):
+class Comment(ResponseModel):
     """What somebody said of a passage; `answers` is the comment that began the thread."""
 
     id: str
@@ -99,7 +110,7 @@ class Comment(Shown):
     is_resolved: bool
 
 
-class Proposal(Shown):
+class Proposal(ResponseModel):
     """A change that somebody proposed: `passage` would become `after`, or move `behind` another."""
 
     id: str
@@ -119,7 +130,7 @@ class Proposal(Shown):
     decided_at: datetime | None
 
 
-class Clause(Shown):
+class Clause(ResponseModel):
     """A passage of the library; `waiting` are newer words that counsel has not released."""
 
     id: str
@@ -136,7 +147,7 @@ class Clause(Shown):
     valid_until: date | None
 
 
-class Edition(Shown):
+class Edition(ResponseModel):
     """A registered PDF; `size` in bytes."""
 
     edition: str
@@ -144,7 +155,7 @@ class Edition(Shown):
     size: int
 
 
-class Issue(Shown):
+class Issue(ResponseModel):
     """A letter that has its number."""
 
     id: str
@@ -172,68 +183,68 @@ def _revision(view: drafting.RevisionView) -> RevisionText:
     return RevisionText.of(view, document=view.document.as_json())
 
 
-@api.at("GET /campaigns/{campaign_id}/drafts", READ, say("List the drafts"))
-def list_drafts(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Draft]:
+@api.at("GET /campaigns/{campaign_id}/drafts", READ, msg("List the drafts"))
+def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Draft]:
     """Also those that were issued or given up."""
     return paging.page(map(Draft.of, drafting.letters_of(session, act, campaign_id=campaign_id)))
 
 
 @api.at(
-    "POST /campaigns/{campaign_id}/drafts", WRITE, say("Compose a draft from a brief"), creates="/drafts/{id}"
+    "POST /campaigns/{campaign_id}/drafts", WRITE, msg("Compose a draft from a brief"), creates="/drafts/{id}"
 )
-def create_draft(session: Session, act: Act, campaign_id: Id, body: Briefing) -> Draft:
+def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) -> Draft:
     """Members see nothing of it before its first revision."""
     brief = briefs.read_toml(body.brief.encode(), "brief")
     return Draft.of(drafting.create_letter(session, act, campaign_id=campaign_id, brief=brief))
 
 
-@api.at("GET /drafts/{letter_id}", READ, say("Read a draft"))
-def get_draft(session: Session, act: Act, letter_id: Id) -> Draft:
+@api.at("GET /drafts/{letter_id}", READ, msg("Read a draft"))
+def get_draft(session: Session, act: Actor, letter_id: Id) -> Draft:
     """Without its text."""
     return Draft.of(drafting.letter(session, act, letter_id=letter_id))
 
 
-@api.at("GET /drafts/{letter_id}/text", READ, say("Read the working copy"))
-def get_text(session: Session, act: Act, letter_id: Id) -> WorkingCopy:
+@api.at("GET /drafts/{letter_id}/text", READ, msg("Read the working copy"))
+def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
     """For seats that may edit it."""
     return _copy(drafting.working_copy(session, act, letter_id=letter_id))
 
 
-@api.at("PUT /drafts/{letter_id}/text", WRITE, say("Change the working copy"))
-def edit_text(session: Session, act: Act, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
+@api.at("PUT /drafts/{letter_id}/text", WRITE, msg("Change the working copy"))
+def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
     """It is checked when it is published."""
     drafting.hold(session, letter_id)
     present = get_text(session, act, letter_id)
     if_match.require(present)
     if body.texts.keys() - present.texts.keys():
-        raise Invalid([Problem("texts", say("The letter is not written in this language."))])
+        raise ValidationError([FieldError("texts", msg("The letter is not written in this language."))])
     return _copy(
         drafting.save_texts(session, act, letter_id=letter_id, texts=body.texts, versions=present.versions)
     )
 
 
-@api.at("GET /drafts/{letter_id}/revisions", READ, say("List the revisions"))
-def list_revisions(session: Session, act: Act, letter_id: Id, paging: Paging) -> Page[Revision]:
+@api.at("GET /drafts/{letter_id}/revisions", READ, msg("List the revisions"))
+def list_revisions(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Revision]:
     """The oldest first."""
     return paging.page(map(Revision.of, drafting.letter(session, act, letter_id=letter_id).revisions))
 
 
-@api.at("POST /drafts/{letter_id}/revisions", WRITE, say("Publish a revision"), creates="/revisions/{id}")
-def publish_revision(session: Session, act: Act, letter_id: Id, body: Publishing) -> RevisionText:
+@api.at("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish a revision"), creates="/revisions/{id}")
+def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishing) -> RevisionText:
     """A material one: it ends a vote that is open. 409 where `versions` are not those of the working copy."""
     return _revision(
         drafting.publish(session, act, letter_id=letter_id, versions=body.versions, note=body.note)
     )
 
 
-@api.at("GET /revisions/{revision_id}", READ, say("Read a revision"))
-def get_revision(session: Session, act: Act, revision_id: Id) -> RevisionText:
+@api.at("GET /revisions/{revision_id}", READ, msg("Read a revision"))
+def get_revision(session: Session, act: Actor, revision_id: Id) -> RevisionText:
     """In all its languages."""
     return _revision(drafting.revision(session, act, revision_id=revision_id))
 
 
-@api.at("GET /drafts/{letter_id}/comments", READ, say("List the comments"))
-def list_comments(session: Session, act: Act, letter_id: Id, paging: Paging) -> Page[Comment]:
+@api.at("GET /drafts/{letter_id}/comments", READ, msg("List the comments"))
+def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Comment]:
     """On all its revisions, as far as the seat may read them."""
     latest = drafting.letter(session, act, letter_id=letter_id).latest
     threads = comments.threads(session, act, revision_id=latest.id) if latest else ()
@@ -244,8 +255,8 @@ def list_comments(session: Session, act: Act, letter_id: Id, paging: Paging) -> 
     )
 
 
-@api.at("GET /drafts/{letter_id}/proposals", READ, say("List the proposals"))
-def list_proposals(session: Session, act: Act, letter_id: Id, paging: Paging) -> Page[Proposal]:
+@api.at("GET /drafts/{letter_id}/proposals", READ, msg("List the proposals"))
+def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Proposal]:
     """For all its revisions, as far as the seat may read them."""
     latest = drafting.letter(session, act, letter_id=letter_id).latest
     found = proposal_queries.proposals(session, act, revision_id=latest.id) if latest else ()
@@ -254,8 +265,8 @@ def list_proposals(session: Session, act: Act, letter_id: Id, paging: Paging) ->
     )
 
 
-@api.at("GET /clauses", READ, say("List the clauses"))
-def list_clauses(session: Session, act: Act, paging: Paging) -> Page[Clause]:
+@api.at("GET /clauses", READ, msg("List the clauses"))
+def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
     """Those that ship with the portal and the association's own, in a fixed order that means nothing."""
     found = (
         Clause.of(one.clause, waiting=one.waiting.text if one.waiting else {})
@@ -264,30 +275,30 @@ def list_clauses(session: Session, act: Act, paging: Paging) -> Page[Clause]:
     return paging.page(found, lambda one: digest_of(one.id)[-32:])  # not every id is fit for a cursor
 
 
-@api.at("GET /campaigns/{campaign_id}/issues", READ, say("List the issued letters"))
-def list_issues(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Issue]:
+@api.at("GET /campaigns/{campaign_id}/issues", READ, msg("List the issued letters"))
+def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Issue]:
     """Published or not."""
-    require(act, Permission.record_read)
+    require_permission(act, Permission.record_read)
     found = letters.issues_of_campaign(session, campaigns.get(session, act, campaign_id).id)
     return paging.page(map(Issue.of, found))
 
 
-@api.at("GET /issues/{issue_id}", READ, say("Read an issued letter"))
-def get_issue(session: Session, act: Act, issue_id: Id) -> Issue:
+@api.at("GET /issues/{issue_id}", READ, msg("Read an issued letter"))
+def get_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
     """It has editions once it is sealed."""
     return Issue.of(letters.issue(session, act, issue_id))
 
 
-@api.at("GET /issues/{issue_id}/editions/{edition}", READ, say("Download a sealed PDF"))
+@api.at("GET /issues/{issue_id}/editions/{edition}", READ, msg("Download a sealed PDF"))
 def download_edition(
-    session: Session, act: Act, issue_id: Id, edition: Literal["addressee", "public"]
+    session: Session, act: Actor, issue_id: Id, edition: Literal["addressee", "public"]
 ) -> Download:
     """The registered original."""
     view, projection = letters.edition(session, act, issue_id=issue_id, name=edition)
     return Download(f"{projection['reference']}.{edition}.pdf", view.file_digest)
 
 
-@api.at("POST /issues/{issue_id}/publish", WRITE, say("Publish an issued letter"))
-def publish_issue(session: Session, act: Act, issue_id: Id) -> Issue:
+@api.at("POST /issues/{issue_id}/publish", WRITE, msg("Publish an issued letter"))
+def publish_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
     """Its public edition is then there for anybody, and for good. 409 under an embargo."""
     return Issue.of(letters.publish(session, act, issue_id=issue_id))

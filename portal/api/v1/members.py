@@ -7,25 +7,36 @@ from pydantic import Field
 from sqlalchemy.orm import Session
 
 from portal.api.rest.operations import Group
-from portal.api.rest.schemas import WHOLE, Given, Id, IfMatch, Line, Page, Paging, Shown, Texts, Upload
+from portal.api.rest.schemas import (
+    WHOLE,
+    Id,
+    IfMatch,
+    Line,
+    Page,
+    Paging,
+    RequestModel,
+    ResponseModel,
+    Texts,
+    Upload,
+)
 from portal.api.rest.scopes import Scope
-from portal.core.actor import Act
-from portal.core.errors import Invalid, NotFound
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.members import service as members
 
-api = Group("members", say("Members and people"))
+api = Group("members", msg("Members and people"))
 READ, WRITE = Scope.members_read, Scope.members_write
 
 
-class Names(Given):
+class Names(RequestModel):
     """The legal name in Latin letters, in Japanese script, or both."""
 
     en: Line = ""
     ja: Line = ""
 
 
-class MemberEntry(Given):
+class MemberEntry(RequestModel):
     """All that the registry says of a member."""
 
     code: Line | None = None
@@ -50,7 +61,7 @@ class MemberEntry(Given):
         return members.member_row(self.model_dump(exclude={"weight"}) | cells, weight=self.weight)
 
 
-class Member(Shown):
+class Member(ResponseModel):
     """A company, or another association, in the registry."""
 
     id: str
@@ -67,7 +78,7 @@ class Member(Shown):
     left_at: datetime | None
 
 
-class RegistryFile(Given):
+class RegistryFile(RequestModel):
     """A members table, CSV or XLSX."""
 
     file: Upload
@@ -79,7 +90,7 @@ class RegistryImport(RegistryFile):
     digest: Annotated[Line, Field(description="That of the difference.")]
 
 
-class Change(Shown):
+class Change(ResponseModel):
     """One cell that is another in the file."""
 
     column: str
@@ -87,7 +98,7 @@ class Change(Shown):
     after: str
 
 
-class ImportLine(Shown):
+class ImportLine(ResponseModel):
     """One row of the file."""
 
     line: int
@@ -97,7 +108,7 @@ class ImportLine(Shown):
     changes: list[Change]
 
 
-class Difference(Shown):
+class Difference(ResponseModel):
     """What a file would make of the registry."""
 
     digest: str
@@ -105,13 +116,13 @@ class Difference(Shown):
     absent: Annotated[list[str], Field(description="Ids of members that the file lacks; they stay.")]
 
 
-class Imported(Shown):
+class Imported(ResponseModel):
     """The members that were entered or changed."""
 
     members: list[Member]
 
 
-class Seat(Shown):
+class Seat(ResponseModel):
     """A person's place at a member, or without `member_id` at the association."""
 
     id: str
@@ -124,7 +135,7 @@ class Seat(Shown):
     rests: Annotated[bool, Field(description="Whether the account is disabled.")]
 
 
-class Authority(Shown):
+class Authority(ResponseModel):
     """A claim that a seat may bind its member, or the association; without its evidence."""
 
     id: str
@@ -142,7 +153,7 @@ class Authority(Shown):
     reason: str | None
 
 
-class Invitation(Shown):
+class Invitation(ResponseModel):
     """The offer of a seat; never its link."""
 
     id: str
@@ -160,7 +171,7 @@ def _member(view: members.MemberView) -> Member:
     return Member.of(view, code=view.slug)
 
 
-def _seats(session: Session, act: Act, member_id: str | None) -> list[Seat]:
+def _seats(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
     return [
         Seat.of(one, roles=sorted(one.roles)) for one in members.list_seats(session, act, member_id=member_id)
     ]
@@ -170,26 +181,26 @@ def _invitation(view: members.InvitationView) -> Invitation:
     return Invitation.of(view, roles=sorted(view.roles))
 
 
-@api.at("GET /members", READ, say("List the members"))
-def list_members(session: Session, act: Act, paging: Paging) -> Page[Member]:
+@api.at("GET /members", READ, msg("List the members"))
+def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
     """Without those that have left."""
     return paging.page(map(_member, members.list_members(session, act)))
 
 
-@api.at("POST /members", WRITE, say("Enter a member"), creates="/members/{id}")
-def create_member(session: Session, act: Act, body: MemberEntry) -> Member:
+@api.at("POST /members", WRITE, msg("Enter a member"), creates="/members/{id}")
+def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """409 where another member has its code, corporate number or LEI."""
     return _member(members.create_member(session, act, row=body.row()))
 
 
-@api.at("GET /members/{member_id}", READ, say("Read a member"))
-def get_member(session: Session, act: Act, member_id: Id) -> Member:
+@api.at("GET /members/{member_id}", READ, msg("Read a member"))
+def get_member(session: Session, act: Actor, member_id: Id) -> Member:
     """Also one that has left."""
     return _member(members.get_member(session, act, member_id=member_id))
 
 
-@api.at("PUT /members/{member_id}", WRITE, say("Change a member"))
-def edit_member(session: Session, act: Act, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
+@api.at("PUT /members/{member_id}", WRITE, msg("Change a member"))
+def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
     """Replaces the whole entry. What was signed keeps its names."""
     view = members.get_member(session, act, member_id=member_id)
     if_match.require(_member(view))
@@ -199,43 +210,43 @@ def edit_member(session: Session, act: Act, member_id: Id, body: MemberEntry, if
 @api.at(
     "POST /registry/difference",
     WRITE,
-    say("Compare a table with the registry"),
+    msg("Compare a table with the registry"),
     asks=True,
     most_bytes=6 << 20,
 )
-def compare_registry(session: Session, act: Act, body: RegistryFile) -> Difference:
+def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Difference:
     """Changes nothing. 422 names line and column of what is wrong in the file."""
     plan = members.plan_import(session, act, data=body.file.read())
     if plan.problems:
-        raise Invalid(plan.problems)
+        raise ValidationError(plan.problems)
     lines = [
         ImportLine.of(one, names=one.row.names, member_id=one.member and one.member.id) for one in plan.lines
     ]
     return Difference.of(plan, lines=lines, absent=[one.id for one in plan.absent])
 
 
-@api.at("POST /registry/import", WRITE, say("Import members"), most_bytes=6 << 20)
-def import_registry(session: Session, act: Act, body: RegistryImport) -> Imported:
+@api.at("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20)
+def import_registry(session: Session, act: Actor, body: RegistryImport) -> Imported:
     """All rows or none. 409 where the difference is no longer the one of `digest`."""
     done = members.import_members(session, act, data=body.file.read(), shown=body.digest)
     return Imported(members=[_member(one) for one in done])
 
 
-@api.at("GET /members/{member_id}/seats", READ, say("List a member’s seats"))
-def list_seats(session: Session, act: Act, member_id: Id, paging: Paging) -> Page[Seat]:
+@api.at("GET /members/{member_id}/seats", READ, msg("List a member’s seats"))
+def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
     """Those that have not ended."""
     members.get_member(session, act, member_id=member_id)
     return paging.page(_seats(session, act, member_id))
 
 
-@api.at("GET /association/seats", READ, say("List the association’s seats"))
-def list_staff(session: Session, act: Act, paging: Paging) -> Page[Seat]:
+@api.at("GET /association/seats", READ, msg("List the association’s seats"))
+def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
     """Those that have not ended."""
     return paging.page(_seats(session, act, None))
 
 
-@api.at("GET /authorities", READ, say("List the claims of authority"))
-def list_authorities(session: Session, act: Act, paging: Paging) -> Page[Authority]:
+@api.at("GET /authorities", READ, msg("List the claims of authority"))
+def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Authority]:
     """The oldest first; also those of seats that have ended."""
     found = [
         Authority.of(
@@ -250,16 +261,16 @@ def list_authorities(session: Session, act: Act, paging: Paging) -> Page[Authori
     return paging.cut(found, lambda one: one.id)
 
 
-@api.at("GET /members/{member_id}/invitations", READ, say("List a member’s invitations"))
-def list_invitations(session: Session, act: Act, member_id: Id, paging: Paging) -> Page[Invitation]:
+@api.at("GET /members/{member_id}/invitations", READ, msg("List a member’s invitations"))
+def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Invitation]:
     """Without those that were withdrawn."""
     members.get_member(session, act, member_id=member_id)
     found = members.list_invitations(session, act, member_id=member_id)
     return paging.page(_invitation(one) for one in found if one.state != "revoked")
 
 
-@api.at("GET /invitations/{invitation_id}", READ, say("Read an invitation"))
-def get_invitation(session: Session, act: Act, invitation_id: Id) -> Invitation:
+@api.at("GET /invitations/{invitation_id}", READ, msg("Read an invitation"))
+def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """404 once it is withdrawn."""
     view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
     if view.state == "revoked":
@@ -267,15 +278,15 @@ def get_invitation(session: Session, act: Act, invitation_id: Id) -> Invitation:
     return _invitation(view)
 
 
-@api.at("POST /invitations/{invitation_id}/resend", WRITE, say("Send an invitation again"))
-def resend_invitation(session: Session, act: Act, invitation_id: Id) -> Invitation:
+@api.at("POST /invitations/{invitation_id}/resend", WRITE, msg("Send an invitation again"))
+def resend_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """With a new link; the old one is worth nothing."""
     get_invitation(session, act, invitation_id)
     return _invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
 
 
-@api.at("DELETE /invitations/{invitation_id}", WRITE, say("Withdraw an invitation"))
-def revoke_invitation(session: Session, act: Act, invitation_id: Id) -> None:
+@api.at("DELETE /invitations/{invitation_id}", WRITE, msg("Withdraw an invitation"))
+def revoke_invitation(session: Session, act: Actor, invitation_id: Id) -> None:
     """409 where it is answered."""
     get_invitation(session, act, invitation_id)
     members.revoke_invitation(session, act, invitation_id=invitation_id)

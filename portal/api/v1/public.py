@@ -7,16 +7,16 @@ from pydantic import Field
 from sqlalchemy.orm import Session
 
 from portal.api.rest.operations import Group
-from portal.api.rest.schemas import Given, Page, Paging, Shown, Texts
-from portal.core.actor import Act
-from portal.core.i18n.messages import say
+from portal.api.rest.schemas import Page, Paging, RequestModel, ResponseModel, Texts
+from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
 from portal.letters import service as letters
 from portal.letters.verification import service as verification
 
-api = Group("public", say("Published letters"))
+api = Group("public", msg("Published letters"))
 
 
-class PublishedLetter(Shown):
+class PublishedLetter(ResponseModel):
     """A published letter; `members` is how many stand behind it, named or not."""
 
     reference: str
@@ -28,21 +28,21 @@ class PublishedLetter(Shown):
     state: str
 
 
-class Withdrawal(Shown):
+class Withdrawal(ResponseModel):
     """A member that the edition names, and when it withdrew."""
 
     names: Texts
     at: datetime
 
 
-class Withdrawn(Shown):
+class Withdrawn(ResponseModel):
     """How many members have withdrawn since the letter has its number, and those that may be named."""
 
     total: int
     named: list[Withdrawal]
 
 
-class Supplement(Shown):
+class Supplement(ResponseModel):
     """A letter by which so many `members` joined; null while that is not told."""
 
     reference: str
@@ -50,7 +50,7 @@ class Supplement(Shown):
     members: int | None
 
 
-class RegisterEntry(Shown):
+class RegisterEntry(ResponseModel):
     """A correction, withdrawal or unnaming, of so many `members`."""
 
     number: int
@@ -60,7 +60,7 @@ class RegisterEntry(Shown):
     members: int
 
 
-class Sequel(Shown):
+class Sequel(ResponseModel):
     """What came after the letter was sealed."""
 
     members_now: int
@@ -69,14 +69,14 @@ class Sequel(Shown):
     entries: list[RegisterEntry]
 
 
-class PublicFile(Shown):
+class PublicFile(ResponseModel):
     """A registered PDF."""
 
     sha256: str
     bytes: int
 
 
-class PublishedRecord(Shown):
+class PublishedRecord(ResponseModel):
     """A published letter: how it stands, and the record (`rensho/letter/1`) of its public edition."""
 
     reference: str
@@ -92,13 +92,13 @@ class PublishedRecord(Shown):
     record: Annotated[dict[str, Any] | None, Field(description="Null once a name in it was taken off.")]
 
 
-class FileDigest(Given):
+class FileDigest(RequestModel):
     """The SHA-256 of a file."""
 
     sha256: Annotated[str, Field(pattern="^(sha256:)?[0-9a-fA-F]{64}$")]
 
 
-class Registration(Shown):
+class Registration(ResponseModel):
     """What the register says of a file; the rest is null unless it is `registered`."""
 
     sha256: str
@@ -112,8 +112,8 @@ class Registration(Shown):
     since: Sequel | None = None
 
 
-@api.at("GET /letters", None, say("List the published letters"))
-def list_letters(session: Session, _act: Act, paging: Paging) -> Page[PublishedLetter]:
+@api.at("GET /letters", None, msg("List the published letters"))
+def list_letters(session: Session, _act: Actor, paging: Paging) -> Page[PublishedLetter]:
     """By reference; also those that were withdrawn since."""
     found = (
         PublishedLetter.of(
@@ -124,9 +124,9 @@ def list_letters(session: Session, _act: Act, paging: Paging) -> Page[PublishedL
     return paging.page(found, lambda one: one.reference)
 
 
-@api.at("GET /letters/{reference}", None, say("Read a published letter"))
+@api.at("GET /letters/{reference}", None, msg("Read a published letter"))
 def get_letter(
-    session: Session, _act: Act, reference: Annotated[str, Field(pattern="^[A-Z0-9-]{1,40}$")]
+    session: Session, _act: Actor, reference: Annotated[str, Field(pattern="^[A-Z0-9-]{1,40}$")]
 ) -> PublishedRecord:
     """Nothing but what its public edition shows."""
     page = letters.public_letter(session, reference)
@@ -145,12 +145,12 @@ def get_letter(
 @api.at(
     "POST /verify",
     None,
-    say("Ask whether a file is a letter"),
+    msg("Ask whether a file is a letter"),
     asks=True,
     most_bytes=10_000,
     counted=verification.count_check,
 )
-def verify(session: Session, _act: Act, body: FileDigest) -> Registration:
+def verify(session: Session, _act: Actor, body: FileDigest) -> Registration:
     """Whether it is a registered original, and whether its letter still stands. Send no file."""
     digest = "sha256:" + body.sha256.removeprefix("sha256:").lower()
     entry = letters.register_lookup(session, digest)

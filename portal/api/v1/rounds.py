@@ -7,24 +7,35 @@ from pydantic import Field
 from sqlalchemy.orm import Session
 
 from portal.api.rest.operations import Group
-from portal.api.rest.schemas import WHOLE, Given, Id, IfMatch, Instant, Page, Paging, Reason, Shown, Texts
+from portal.api.rest.schemas import (
+    WHOLE,
+    Id,
+    IfMatch,
+    Instant,
+    Page,
+    Paging,
+    Reason,
+    RequestModel,
+    ResponseModel,
+    Texts,
+)
 from portal.api.rest.scopes import Scope
-from portal.core.actor import Act, require
-from portal.core.errors import Stale
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import StaleDataError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.readiness import SealFacts
 
-api = Group("rounds", say("Votes"))
+api = Group("rounds", msg("Votes"))
 READ, WRITE = Scope.rounds_read, Scope.rounds_write
 
 
-class Opening(Given):
+class Opening(RequestModel):
     """The terms of a vote."""
 
     rule: Annotated[
@@ -46,7 +57,7 @@ class Extending(Reason):
     deadline: Instant
 
 
-class Round(Shown):
+class Round(ResponseModel):
     """One vote on one revision."""
 
     id: str
@@ -66,7 +77,7 @@ class Round(Shown):
     countersigning: Annotated[str | None, Field(description="open, complete or refused, once it is carried.")]
 
 
-class Quorum(Shown):
+class Quorum(ResponseModel):
     """How a vote stands, in members; `held` are approvals whose reservation keeps them from counting."""
 
     reached: bool
@@ -79,7 +90,7 @@ class Quorum(Shown):
     missing: Annotated[list[str], Field(description="In words.")]
 
 
-class SignoffState(Shown):
+class SignoffState(ResponseModel):
     """Where one member of the roll stands. The evidence of its act is not given out."""
 
     round_id: str
@@ -97,7 +108,7 @@ class SignoffState(Shown):
     answered_at: datetime | None
 
 
-class Reminded(Shown):
+class Reminded(ResponseModel):
     """How many members were reminded."""
 
     sent: int
@@ -116,38 +127,38 @@ def _answer(one: signoffs.SignoffView | None) -> dict[str, object]:
     }
 
 
-def _counted_at(session: Session, act: Act, round_id: str) -> datetime:
-    require(act, Permission.board_read)
+def _counted_at(session: Session, act: Actor, round_id: str) -> datetime:
+    require_permission(act, Permission.board_read)
     return signoffs.get_round(session, act, round_id=round_id).counted_at(act.at)
 
 
-@api.at("GET /campaigns/{campaign_id}/rounds", READ, say("List the votes"))
-def list_rounds(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Round]:
+@api.at("GET /campaigns/{campaign_id}/rounds", READ, msg("List the votes"))
+def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Round]:
     """Of all the campaign's letters, the oldest first."""
     return paging.page(map(_round, signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)))
 
 
 @api.at(
-    "POST /revisions/{revision_id}/rounds", WRITE, say("Put a revision to the vote"), creates="/rounds/{id}"
+    "POST /revisions/{revision_id}/rounds", WRITE, msg("Put a revision to the vote"), creates="/rounds/{id}"
 )
-def open_round(session: Session, act: Act, revision_id: Id, body: Opening, house: House) -> Round:
+def open_round(session: Session, act: Actor, revision_id: Id, body: Opening, house: Installation) -> Round:
     """The members that have joined are its roll. 409 says what stops it, as a newer revision does."""
     letter_id = drafting.revision(session, act, revision_id=revision_id).letter_id
     seal = SealFacts(house.sealer.not_after, house.sealer.problem(act.at))
     view = signoffs.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
     if view.revision_id != revision_id:  # asked under the letter's lock; the refusal takes the round back
-        raise Stale(say("There is a newer revision. Only the latest is put to the vote."))
+        raise StaleDataError(msg("There is a newer revision. Only the latest is put to the vote."))
     return _round(view)
 
 
-@api.at("GET /rounds/{round_id}", READ, say("Read a vote"))
-def get_round(session: Session, act: Act, round_id: Id) -> Round:
+@api.at("GET /rounds/{round_id}", READ, msg("Read a vote"))
+def get_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Its terms and state; its ETag does not move when a member answers."""
     return _round(signoffs.get_round(session, act, round_id=round_id))
 
 
-@api.at("PATCH /rounds/{round_id}", WRITE, say("Extend a vote"))
-def extend_round(session: Session, act: Act, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
+@api.at("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote"))
+def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
     """Everybody on the roll is told."""
     present = get_round(session, act, round_id)
     if_match.require(present)
@@ -156,16 +167,16 @@ def extend_round(session: Session, act: Act, round_id: Id, body: Extending, if_m
     )
 
 
-@api.at("GET /rounds/{round_id}/quorum", READ, say("Count a vote"))
-def get_quorum(session: Session, act: Act, round_id: Id) -> Quorum:
+@api.at("GET /rounds/{round_id}/quorum", READ, msg("Count a vote"))
+def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
     """As it stands now; one that lapsed or was cancelled, as it stood then."""
     verdict = signoffs.verdict(session, round_id, _counted_at(session, act, round_id))
     missing = [one.render(act.language) for one in verdict.missing]
     return Quorum.of(verdict.tally, reached=verdict.reached, missing=missing)
 
 
-@api.at("GET /rounds/{round_id}/signoffs", READ, say("List who has answered, and how"))
-def list_signoffs(session: Session, act: Act, round_id: Id, paging: Paging) -> Page[SignoffState]:
+@api.at("GET /rounds/{round_id}/signoffs", READ, msg("List who has answered, and how"))
+def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) -> Page[SignoffState]:
     """A line for each member of the roll. Who withdrew before the letter had its number has not answered."""
     at = _counted_at(session, act, round_id)
     given = tally.answers(session, round_id)
@@ -182,19 +193,19 @@ def list_signoffs(session: Session, act: Act, round_id: Id, paging: Paging) -> P
     return paging.page(lines, lambda one: one.member_id)
 
 
-@api.at("POST /rounds/{round_id}/remind", WRITE, say("Remind who has not answered"))
-def remind_round(session: Session, act: Act, round_id: Id) -> Reminded:
+@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Remind who has not answered"))
+def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     """Nobody twice within a day, nor more often than the association allows."""
     return Reminded.of(reminders.remind(session, act, round_id=round_id))
 
 
-@api.at("POST /rounds/{round_id}/close", WRITE, say("Declare a vote carried"))
-def close_round(session: Session, act: Act, round_id: Id) -> Round:
+@api.at("POST /rounds/{round_id}/close", WRITE, msg("Declare a vote carried"))
+def close_round(session: Session, act: Actor, round_id: Id) -> Round:
     """409 with what is missing, unless the quorum is reached."""
     return _round(signoffs.close_round(session, act, round_id=round_id))
 
 
-@api.at("POST /rounds/{round_id}/cancel", WRITE, say("Cancel a vote"))
-def cancel_round(session: Session, act: Act, round_id: Id, body: Reason) -> Round:
+@api.at("POST /rounds/{round_id}/cancel", WRITE, msg("Cancel a vote"))
+def cancel_round(session: Session, act: Actor, round_id: Id, body: Reason) -> Round:
     """Everybody on the roll is told."""
     return _round(signoffs.cancel_round(session, act, round_id=round_id, reason=body.reason))

@@ -7,20 +7,20 @@ from pydantic import Field
 from sqlalchemy.orm import Session
 
 from portal.api.rest.operations import Group
-from portal.api.rest.schemas import Counting, Id, Page, Paging, Reason, Shown
+from portal.api.rest.schemas import Counting, Id, Page, Paging, Reason, ResponseModel
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.works import service as works
 
-api = Group("works", say("Works lists"))
+api = Group("works", msg("Works lists"))
 READ, WRITE = Scope.works_read, Scope.works_write
 
 
-class Submission(Shown):
+class Submission(ResponseModel):
     """A member's works list as it was submitted; `count` works."""
 
     id: str
@@ -33,7 +33,7 @@ class Submission(Shown):
     submitted_at: datetime
 
 
-class Identifier(Shown):
+class Identifier(ResponseModel):
     """A number of a work; `checked`: its check character agrees."""
 
     scheme: str
@@ -41,7 +41,7 @@ class Identifier(Shown):
     checked: bool
 
 
-class Work(Shown):
+class Work(ResponseModel):
     """One work of a submission."""
 
     number: int
@@ -63,7 +63,7 @@ class Work(Shown):
     ]
 
 
-class Claim(Shown):
+class Claim(ResponseModel):
     """A work that several members list; `titles` as each of `member_ids` has it."""
 
     id: str
@@ -84,16 +84,16 @@ def _work(one: works.NumberedRow) -> Work:
     return Work.of(one.row, number=one.number, co_owners=owners, details=details)
 
 
-@api.at("GET /campaigns/{campaign_id}/submissions", READ, say("List the submitted works lists"))
-def list_submissions(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Submission]:
+@api.at("GET /campaigns/{campaign_id}/submissions", READ, msg("List the submitted works lists"))
+def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
     """The latest of each member."""
-    require(act, Permission.board_read)
+    require_permission(act, Permission.board_read)
     found = works.submissions(session, campaigns.get(session, act, campaign_id).id)
     return paging.page(map(Submission.of, found.values()))
 
 
-@api.at("GET /submissions/{submission_id}/works", READ, say("List the works of a list"))
-def list_works(session: Session, act: Act, submission_id: Id, paging: Counting) -> Page[Work]:
+@api.at("GET /submissions/{submission_id}/works", READ, msg("List the works of a list"))
+def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting) -> Page[Work]:
     """By number."""
     found = works.submitted_from(
         session, act, submission_id=submission_id, first=paging.first, limit=paging.limit + 1
@@ -101,21 +101,21 @@ def list_works(session: Session, act: Act, submission_id: Id, paging: Counting) 
     return paging.cut([_work(one) for one in found], lambda one: str(one.number))
 
 
-@api.at("POST /submissions/{submission_id}/accept", WRITE, say("Accept a works list"))
-def accept_submission(session: Session, act: Act, submission_id: Id) -> Submission:
+@api.at("POST /submissions/{submission_id}/accept", WRITE, msg("Accept a works list"))
+def accept_submission(session: Session, act: Actor, submission_id: Id) -> Submission:
     """409 where the member has submitted another since."""
     return Submission.of(works.accept(session, act, **works.place_of(session, act, submission_id)))
 
 
-@api.at("POST /submissions/{submission_id}/return", WRITE, say("Return a works list"))
-def return_submission(session: Session, act: Act, submission_id: Id, body: Reason) -> Submission:
+@api.at("POST /submissions/{submission_id}/return", WRITE, msg("Return a works list"))
+def return_submission(session: Session, act: Actor, submission_id: Id, body: Reason) -> Submission:
     """The member gets a mail, and can change the list again."""
     place = works.place_of(session, act, submission_id)
     return Submission.of(works.return_(session, act, reason=body.reason, **place))
 
 
-@api.at("GET /campaigns/{campaign_id}/claims", READ, say("List the works that several members list"))
-def list_claims(session: Session, act: Act, campaign_id: Id, paging: Paging) -> Page[Claim]:
+@api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List the works that several members list"))
+def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
     """One that is not settled stays out of the letter."""
     found = works.claims(session, act, campaign_id=campaigns.get(session, act, campaign_id).id)
     return paging.page(_claim(one, campaign_id) for one in found)

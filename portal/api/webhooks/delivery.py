@@ -20,15 +20,15 @@ from portal.api.models import WebhookAttempt, WebhookEndpoint
 from portal.api.webhooks import service as webhooks
 from portal.audit import log
 from portal.audit.commitment import time_text
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import canonical
 from portal.core.encryption import Secrets
-from portal.core.errors import Invalid, NotFound
+from portal.core.errors import NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.lib import http_client
-from portal.lib.http_client import Reach
+from portal.lib.http_client import EgressPolicy
 from portal.web.components.tables import Slice, cut
 
 JOB: Final = "api.webhook"
@@ -69,9 +69,9 @@ def _is_taken(status: int | None) -> bool:
 # --- the administrator's part ---------------------------------------------------------------------
 
 
-def attempts(session: Session, act: Act, *, endpoint_id: str, page: int = 1) -> Slice[Attempt]:
+def attempts(session: Session, act: Actor, *, endpoint_id: str, page: int = 1) -> Slice[Attempt]:
     """A page of an endpoint's calls, the newest first."""
-    require(act, Permission.webhook_replay)
+    require_permission(act, Permission.webhook_replay)
     query = sa.select(WebhookAttempt).where(WebhookAttempt.endpoint_id == endpoint_id)
     found = session.scalar(sa.select(sa.func.count()).select_from(query.subquery())) or 0
     page, pages, first = cut(found, page, _PAGE)
@@ -84,9 +84,9 @@ def attempts(session: Session, act: Act, *, endpoint_id: str, page: int = 1) -> 
     return Slice(shown, page, pages, found)
 
 
-def given_up(session: Session, act: Act, *, endpoint_id: str) -> list[int]:
+def given_up(session: Session, act: Actor, *, endpoint_id: str) -> list[int]:
     """The positions of the entries that the endpoint has never taken, and that are tried no more."""
-    require(act, Permission.webhook_replay)
+    require_permission(act, Permission.webhook_replay)
     latest = (
         sa.select(sa.func.max(WebhookAttempt.id))
         .where(WebhookAttempt.endpoint_id == endpoint_id)
@@ -99,12 +99,12 @@ def given_up(session: Session, act: Act, *, endpoint_id: str) -> list[int]:
     return sorted(session.scalars(query))
 
 
-def replay(session: Session, act: Act, *, endpoint_id: str, attempt_id: str | None = None) -> int:
+def replay(session: Session, act: Actor, *, endpoint_id: str, attempt_id: str | None = None) -> int:
     """Tell again of an attempt's entry (None: of all `given_up`), under the same ids; of how many.
 
     Raises `NotFound`, and `Conflict` for an endpoint that is disabled.
     """
-    require(act, Permission.webhook_replay)
+    require_permission(act, Permission.webhook_replay)
     webhooks.in_use(session, endpoint_id)
     if attempt_id is None:
         positions = given_up(session, act, endpoint_id=endpoint_id)
@@ -121,7 +121,7 @@ def replay(session: Session, act: Act, *, endpoint_id: str, attempt_id: str | No
 # --- the worker's part ----------------------------------------------------------------------------
 
 
-def is_behind(session: Session, _act: Act) -> bool:
+def is_behind(session: Session, _act: Actor) -> bool:
     """Whether there are log entries that `queue_calls` has not compared with every endpoint yet."""
     query = sa.select(WebhookEndpoint.id).where(
         WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < log.size(session)
@@ -129,7 +129,7 @@ def is_behind(session: Session, _act: Act) -> bool:
     return session.scalar(query.limit(1)) is not None
 
 
-def queue_calls(session: Session, act: Act) -> int:
+def queue_calls(session: Session, act: Actor) -> int:
     """Queue one job for each new log entry and each endpoint that asked for it; how many.
 
     Safe to repeat: the job's key is endpoint and position, and the place reached is kept with them.
@@ -153,10 +153,10 @@ def _queue(session: Session, payload: Mapping[str, Any], at: datetime) -> None:
     queue.add(session, JOB, ":".join([JOB, *parts]), payload, at)
 
 
-def deliverer(secret_key: Secrets, *, loopback: bool = False) -> Callable[[Act, Mapping[str, Any]], None]:
+def deliverer(secret_key: Secrets, *, loopback: bool = False) -> Callable[[Actor, Mapping[str, Any]], None]:
     """The handler of the job `JOB`. *loopback* lets it call this machine, for tests only."""
 
-    def deliver(act: Act, payload: Mapping[str, Any]) -> None:
+    def deliver(act: Actor, payload: Mapping[str, Any]) -> None:
         if call := db.read(_call, act, payload, secret_key):
             status, detail = post(*call, loopback=loopback)
             db.run(_note_attempt, act, payload=payload, status=status, detail=detail)
@@ -165,7 +165,7 @@ def deliverer(secret_key: Secrets, *, loopback: bool = False) -> Callable[[Act, 
 
 
 def _call(
-    session: Session, act: Act, payload: Mapping[str, Any], secret_key: Secrets
+    session: Session, act: Actor, payload: Mapping[str, Any], secret_key: Secrets
 ) -> tuple[str, dict[str, str], bytes] | None:
     """Address, headers and body of a call; None where it is wanted no more."""
     row = session.get(WebhookEndpoint, payload["endpoint"])
@@ -196,7 +196,7 @@ def _call(
 
 
 def _note_attempt(
-    session: Session, act: Act, *, payload: Mapping[str, Any], status: int | None, detail: str
+    session: Session, act: Actor, *, payload: Mapping[str, Any], status: int | None, detail: str
 ) -> None:
     tried, again_at = payload.get("tried", 0), None
     if status == 410:  # Gone: the receiver wants no more, and the specification says to stop
@@ -208,10 +208,15 @@ def _note_attempt(
         _queue(session, {**payload, "tried": tried + 1}, again_at)
     session.add(
         WebhookAttempt(
-            id=new_id(), endpoint_id=payload["endpoint"], position=payload["position"], at=act.at,
-            status=status, detail=detail[:300], again_at=again_at,
+            id=new_id(),
+            endpoint_id=payload["endpoint"],
+            position=payload["position"],
+            at=act.at,
+            status=status,
+            detail=detail[:300],
+            again_at=again_at,
         )
-    )  # fmt: skip
+    )
 
 
 # --- the call itself ------------------------------------------------------------------------------
@@ -223,9 +228,9 @@ def post(
     """POST *body*; the status and an empty text, or None and why there is no answer (`portal.lib.http_client`)."""
     try:
         answer = http_client.call(
-            "POST", url, headers=headers, body=body, reach=Reach(loopback=loopback), seconds=TIMEOUT
+            "POST", url, headers=headers, body=body, reach=EgressPolicy(loopback=loopback), seconds=TIMEOUT
         )
-    except Invalid:
+    except ValidationError:
         return None, "the address is not allowed"
     except (OSError, HTTPException, ValueError) as error:
         return None, f"{type(error).__name__}: {error}"

@@ -21,10 +21,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.api.models import WebhookAttempt, WebhookEndpoint
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.encryption import Secrets, box
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.lib.http_client import checked_url
@@ -66,7 +66,7 @@ def signature(secret: str, message_id: str, timestamp: int, body: bytes) -> str:
 
 def register(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     url: str,
     kinds: tuple[str, ...],
@@ -77,7 +77,7 @@ def register(
 
     Returns the secret (``whsec_…``), which is shown once. *secret_key* is the installation's.
     """
-    require(act, Permission.webhook_manage, about=about_of("new"))
+    require_permission(act, Permission.webhook_manage, about=step_up_binding("new"))
     checked_url(url, loopback=loopback)
     kinds = tuple(kind.replace(".", ":") for kind in kinds)  # a receiver knows them with full stops
     secret = _new_secret()
@@ -97,13 +97,13 @@ def register(
 
 
 def rotate(
-    session: Session, act: Act, *, endpoint_id: str, secret_key: Secrets, at_once: bool = False
+    session: Session, act: Actor, *, endpoint_id: str, secret_key: Secrets, at_once: bool = False
 ) -> str:
     """A new secret, shown once. Unless *at_once*, the one before signs too during `OVERLAP`.
 
     Raises `Conflict` for an endpoint that is disabled.
     """
-    require(act, Permission.webhook_manage, about=about_of(ROTATE, endpoint_id))
+    require_permission(act, Permission.webhook_manage, about=step_up_binding(ROTATE, endpoint_id))
     row, secret = in_use(session, endpoint_id), _new_secret()
     # Both in one value, so that a change of the installation's key renews both.
     kept = secret if at_once else f"{secret} {secrets_of(row, act.at, secret_key)[0]}"
@@ -113,24 +113,24 @@ def rotate(
     return secret
 
 
-def disable(session: Session, act: Act, *, endpoint_id: str) -> None:
+def disable(session: Session, act: Actor, *, endpoint_id: str) -> None:
     """Call this endpoint no more. Raises `Conflict` if that is so already."""
-    require(act, Permission.webhook_manage, about=about_of(endpoint_id))
+    require_permission(act, Permission.webhook_manage, about=step_up_binding(endpoint_id))
     row = in_use(session, endpoint_id)
     row.disabled_at = act.at
     log.append(session, act, "api:webhook:disabled", row.id, {})
 
 
-def endpoints(session: Session, act: Act) -> tuple[EndpointView, ...]:
+def endpoints(session: Session, act: Actor) -> tuple[EndpointView, ...]:
     """All endpoints, the newest first."""
-    require(act, Permission.webhook_manage, to_look=True)
+    require_permission(act, Permission.webhook_manage, to_look=True)
     rows = session.scalars(sa.select(WebhookEndpoint).order_by(WebhookEndpoint.id.desc()))
     return tuple(_view(session, row, act.at) for row in rows)
 
 
-def endpoint(session: Session, act: Act, *, endpoint_id: str) -> EndpointView:
+def endpoint(session: Session, act: Actor, *, endpoint_id: str) -> EndpointView:
     """One endpoint. Raises `NotFound`."""
-    require(act, Permission.webhook_manage, to_look=True)
+    require_permission(act, Permission.webhook_manage, to_look=True)
     row = session.get(WebhookEndpoint, endpoint_id)
     if row is None:
         raise NotFound
@@ -144,7 +144,7 @@ def in_use(session: Session, endpoint_id: str) -> WebhookEndpoint:
     """The endpoint, locked. Raises `NotFound`, and `Conflict` where it is disabled."""
     row = db.lock(session, WebhookEndpoint, endpoint_id)
     if row.disabled_at is not None:
-        raise Conflict(say("This endpoint is disabled already."))
+        raise Conflict(msg("This endpoint is disabled already."))
     return row
 
 
@@ -170,6 +170,13 @@ def _view(session: Session, row: WebhookEndpoint, at: datetime) -> EndpointView:
         .limit(1)
     )
     return EndpointView(
-        row.id, row.url, tuple(row.kinds), row.created_at, row.disabled_at, _both_until(row, at),
-        last.at if last else None, last.status if last else None, last.detail if last else None,
-    )  # fmt: skip
+        row.id,
+        row.url,
+        tuple(row.kinds),
+        row.created_at,
+        row.disabled_at,
+        _both_until(row, at),
+        last.at if last else None,
+        last.status if last else None,
+        last.detail if last else None,
+    )

@@ -11,29 +11,29 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
-_KNOWN: Final[tuple[tuple[Sentence, tuple[str, ...]], ...]] = (
-    (say("animation"), ("anime", "アニメ", "アニメーション")),
-    (say("publishing"), ("publisher", "publishers", "books", "出版", "出版社", "書籍")),
-    (say("manga"), ("comic", "comics", "漫画", "マンガ", "まんが", "コミック")),
-    (say("film"), ("films", "movie", "movies", "cinema", "motion pictures", "映画")),
-    (say("games"), ("game", "video games", "ゲーム", "ビデオゲーム")),
-    (say("music"), ("音楽",)),
-    (say("recording"), ("records", "recordings", "レコード", "録音")),
-    (say("broadcast"), ("broadcasting", "television", "tv", "放送", "テレビ")),
-    (say("toys"), ("toy", "玩具", "おもちゃ")),
-    (say("illustration"), ("illustrations", "illustrator", "イラスト", "イラストレーション")),
-    (say("photography"), ("photo", "photos", "photograph", "photographs", "写真")),
-    (say("characters"), ("character", "キャラクター")),
-    (say("merchandising"), ("merchandise", "licensing", "グッズ", "商品化")),
-    (say("theatre"), ("theater", "stage", "演劇", "舞台")),
-    (say("newspapers"), ("newspaper", "press", "news", "新聞", "報道")),
-    (say("distribution"), ("streaming", "配信", "配給")),
-    (say("visual arts"), ("art", "arts", "fine art", "美術")),
-    (say("software"), ("ソフトウェア",)),
-    (say("association"), ("associations", "団体", "協会")),
-    (say("other"), ("others", "その他")),
+_KNOWN: Final[tuple[tuple[LazyMessage, tuple[str, ...]], ...]] = (
+    (msg("animation"), ("anime", "アニメ", "アニメーション")),
+    (msg("publishing"), ("publisher", "publishers", "books", "出版", "出版社", "書籍")),
+    (msg("manga"), ("comic", "comics", "漫画", "マンガ", "まんが", "コミック")),
+    (msg("film"), ("films", "movie", "movies", "cinema", "motion pictures", "映画")),
+    (msg("games"), ("game", "video games", "ゲーム", "ビデオゲーム")),
+    (msg("music"), ("音楽",)),
+    (msg("recording"), ("records", "recordings", "レコード", "録音")),
+    (msg("broadcast"), ("broadcasting", "television", "tv", "放送", "テレビ")),
+    (msg("toys"), ("toy", "玩具", "おもちゃ")),
+    (msg("illustration"), ("illustrations", "illustrator", "イラスト", "イラストレーション")),
+    (msg("photography"), ("photo", "photos", "photograph", "photographs", "写真")),
+    (msg("characters"), ("character", "キャラクター")),
+    (msg("merchandising"), ("merchandise", "licensing", "グッズ", "商品化")),
+    (msg("theatre"), ("theater", "stage", "演劇", "舞台")),
+    (msg("newspapers"), ("newspaper", "press", "news", "新聞", "報道")),
+    (msg("distribution"), ("streaming", "配信", "配給")),
+    (msg("visual arts"), ("art", "arts", "fine art", "美術")),
+    (msg("software"), ("ソフトウェア",)),
+    (msg("association"), ("associations", "団体", "協会")),
+    (msg("other"), ("others", "その他")),
 )
 
 _NO_FIELD: Final = frozenset({"association", "other"})
@@ -43,20 +43,20 @@ def _key(text: str) -> str:
     return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
 
 
-_BY_KEY: Final[Mapping[str, Sentence]] = {
+_BY_KEY: Final[Mapping[str, LazyMessage]] = {
     _key(word): sentence for sentence, others in _KNOWN for word in (sentence.msgid, *others)
 }
 
 
 @dataclass(frozen=True)
-class Typed(Sentence):
+class Typed(LazyMessage):
     """A word of the association's own, the same in every language."""
 
     def render(self, language: str) -> str:  # noqa: ARG002 - the same in every language
         return self.msgid
 
 
-def category_words(category: str) -> Sentence:
+def category_words(category: str) -> LazyMessage:
     """A category as people read it: ``publishing`` and ``出版`` alike, in the reader's language."""
     return _BY_KEY.get(_key(category)) or Typed(category)
 

@@ -17,7 +17,7 @@ from babel.core import get_global
 from babel.dates import format_date, format_skeleton, format_time, get_datetime_format
 
 from portal.core.i18n.era import era_date
-from portal.core.i18n.messages import SOURCE, Sentence
+from portal.core.i18n.messages import SOURCE, LazyMessage
 
 CALENDARS: Final = ("western", "era")
 """How a Japanese date is counted: 2026年, or 令和8年."""
@@ -107,7 +107,7 @@ def write_instant(instant: datetime, style: Style, *, weekday: bool = False) -> 
 
 
 @dataclass(frozen=True)
-class Day(Sentence):
+class Day(LazyMessage):
     """A day as a part of a sentence."""
 
     day: date = date.min

@@ -1,7 +1,7 @@
 """A sentence for a person, not yet in that person's language.
 
 Rules and use cases decide *what* is to be said; only the edge (page, mail, PDF, terminal) knows
-*to whom*. So they hand out a `Sentence`, and the edge renders it.
+*to whom*. So they hand out a `LazyMessage`, and the edge renders it.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ def catalogue(language: str) -> gettext.NullTranslations:
 
 
 @dataclass(frozen=True)
-class Sentence:
+class LazyMessage:
     """A message id (the English text, with ``%(name)s`` places) and what goes into the places.
 
     A parameter may itself be a sentence; it is rendered in the same language.
@@ -82,7 +82,7 @@ class Sentence:
         else:
             text = words.gettext(self.msgid)
         values = {
-            key: value.render(language) if isinstance(value, Sentence) else value
+            key: value.render(language) if isinstance(value, LazyMessage) else value
             for key, value in self.params.items()
         }
         # Without places there is nothing to fill in, and a "100 %" in the text must stay as it is.
@@ -102,38 +102,38 @@ class Sentence:
 
 
 @dataclass(frozen=True)
-class _InLanguages(Sentence):
+class _InLanguages(LazyMessage):
     texts: Mapping[str, str] = field(default_factory=dict)
 
     def render(self, language: str) -> str:
         return str(text_in(self.texts, language))
 
 
-def in_languages(texts: Mapping[str, str]) -> Sentence:
+def in_languages(texts: Mapping[str, str]) -> LazyMessage:
     """Words that are there by language already, as a part of a sentence; not to be kept as JSON."""
     return _InLanguages("", texts=texts)
 
 
 def _plain(value: object) -> object:
-    if isinstance(value, Sentence):
+    if isinstance(value, LazyMessage):
         return value.as_json()
     return value if isinstance(value, int) else str(value)
 
 
-def from_json(value: Mapping[str, Any]) -> Sentence:
-    """The sentence of `Sentence.as_json`."""
+def from_json(value: Mapping[str, Any]) -> LazyMessage:
+    """The sentence of `LazyMessage.as_json`."""
     params = {
         key: from_json(given) if isinstance(given, Mapping) else given
         for key, given in value["params"].items()
     }
-    return Sentence(value["msgid"], MappingProxyType(params), value["plural"], value["n"])
+    return LazyMessage(value["msgid"], MappingProxyType(params), value["plural"], value["n"])
 
 
-def say(msgid: str, /, **params: object) -> Sentence:
+def msg(msgid: str, /, **params: object) -> LazyMessage:
     """A sentence: ``say("%(name)s has signed.", name=...)``."""
-    return Sentence(msgid, MappingProxyType(params))
+    return LazyMessage(msgid, MappingProxyType(params))
 
 
-def say_n(singular: str, plural: str, n: int, /, **params: object) -> Sentence:
+def msg_plural(singular: str, plural: str, n: int, /, **params: object) -> LazyMessage:
     """A sentence that depends on a number, which is available in it as ``%(n)s``."""
-    return Sentence(singular, MappingProxyType({"n": n, **params}), plural, n)
+    return LazyMessage(singular, MappingProxyType({"n": n, **params}), plural, n)

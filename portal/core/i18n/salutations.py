@@ -19,7 +19,7 @@ from typing import Final
 from babel.lists import format_list
 
 from portal.core.i18n.dates import locale_of
-from portal.core.i18n.messages import SOURCE, Sentence, say
+from portal.core.i18n.messages import SOURCE, LazyMessage, msg
 
 TO_PERSON: Final = "様"
 TO_COMPANY: Final = "御中"
@@ -54,14 +54,14 @@ def bare(name: str) -> str:
     return name
 
 
-def salutation(company: str, person: str) -> Sentence | None:
+def salutation(company: str, person: str) -> LazyMessage | None:
     """How a mail to a person at a company begins; either may be empty, and None where both are."""
     company, person = bare(company), bare(person)
     if company and person:
-        return say("To %(member)s\nDear %(name)s,", member=company, name=person)
+        return msg("To %(member)s\nDear %(name)s,", member=company, name=person)
     if person:
-        return say("Dear %(name)s,", name=person)
-    return say("To %(member)s", member=company) if company else None
+        return msg("Dear %(name)s,", name=person)
+    return msg("To %(member)s", member=company) if company else None
 
 
 # --- names in their scripts -------------------------------------------------------------------------
@@ -149,10 +149,10 @@ def listed(names: Sequence[str], language: str) -> str:
 
 
 @dataclass(frozen=True)
-class Row(Sentence):
+class Row(LazyMessage):
     """Names in a row as a part of a sentence."""
 
-    names: tuple[Sentence, ...] = ()
+    names: tuple[LazyMessage, ...] = ()
 
     def render(self, language: str) -> str:
         return listed([name.render(language) for name in self.names], language)

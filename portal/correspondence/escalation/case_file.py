@@ -11,10 +11,10 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.dto import Attachment, InquiryView, IssueCorrespondence
@@ -22,10 +22,10 @@ from portal.correspondence.escalation.documents import LANGUAGES
 from portal.letters import service as letters
 from portal.letters.bundles import archive
 from portal.letters.bundles import tasks as bundle_tasks
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Onward, Progress, Step, Unit, Work
+from portal.tasks.service import File, NextLink, Progress, Step, TaskResult, Unit, Work
 
 CASE_FILE: Final = "correspondence.case_file"
 
@@ -35,32 +35,32 @@ class _Event:
     """A line of the chronology; without a time it has not happened. ``details`` are words as typed."""
 
     at: datetime | None
-    said: Sentence
+    said: LazyMessage
     details: tuple[str | None, ...] = ()
     files: tuple[Attachment | None, ...] = ()
 
 
-def ask(session: Session, act: Act, *, campaign_id: str) -> str:
+def ask(session: Session, act: Actor, *, campaign_id: str) -> str:
     """Have the file put together; the errand's id. Raises `Conflict` before a letter is sealed."""
-    require(act, Permission.record_read)
+    require_permission(act, Permission.record_read)
     if not service.correspondence(session, act, campaign_id=campaign_id, today=act.at.date()).issues:
-        raise Conflict(say("No letter of this campaign has been sealed yet."))
+        raise Conflict(msg("No letter of this campaign has been sealed yet."))
     return tasks.ask(
         session,
         act,
         kind=CASE_FILE,
         key=f"{CASE_FILE}:{campaign_id}",
-        title=say("File for litigation"),
-        steps=(Step(say("Collect the files"), 1), Step(say("Put them together"), 4, Unit.files)),
+        title=msg("File for litigation"),
+        steps=(Step(msg("Collect the files"), 1), Step(msg("Put them together"), 4, Unit.files)),
         payload={"campaign_id": campaign_id},
-        onward=Onward(f"/campaigns/{campaign_id}/next", say("What can be done next")),
+        onward=NextLink(f"/campaigns/{campaign_id}/next", msg("What can be done next")),
     )
 
 
-def filer(house: House) -> Work:
+def filer(house: Installation) -> Work:
     """Collects with the rights of whoever asked; changes nothing. ``SHA256SUMS`` is for ``sha256sum -c``."""
 
-    def make(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
         paths = db.read(_collect, act, campaign_id=payload["campaign_id"], house=house)
         sums = [f"{digest_bytes(paths[path]()).removeprefix('sha256:')}  {path}\n" for path in sorted(paths)]
@@ -68,14 +68,16 @@ def filer(house: House) -> Work:
         progress.step(1)
         data = archive.zipped(paths, act.at, progress)
         file = File(house.passing.put(data), "litigation-file.zip", "application/zip", len(data))
-        said = say_n("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
-        return Ending(lambda _session, _act: said, file)
+        said = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        return TaskResult(lambda _session, _act: said, file)
 
     return make
 
 
-def _collect(session: Session, act: Act, *, campaign_id: str, house: House) -> dict[str, bundle_tasks.Fetch]:
-    require(act, Permission.record_read)
+def _collect(
+    session: Session, act: Actor, *, campaign_id: str, house: Installation
+) -> dict[str, bundle_tasks.Fetch]:
+    require_permission(act, Permission.record_read)
     view = service.correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
     paths: dict[str, bundle_tasks.Fetch] = {}
     events = [event for one in view.inquiries for event in _of_inquiry(session, act, one)]
@@ -88,35 +90,35 @@ def _collect(session: Session, act: Act, *, campaign_id: str, house: House) -> d
     return paths | {f"chronology.{one}.txt": "\n".join(_lines(events, one)).encode for one in LANGUAGES}
 
 
-def _of_letter(session: Session, act: Act, issue: letters.IssueView) -> Iterator[_Event]:
+def _of_letter(session: Session, act: Actor, issue: letters.IssueView) -> Iterator[_Event]:
     reference = issue.reference
-    yield _Event(issue.sealed_at, say("%(reference)s issued", reference=reference))
-    yield _Event(issue.published_at, say("%(reference)s published", reference=reference))
+    yield _Event(issue.sealed_at, msg("%(reference)s issued", reference=reference))
+    yield _Event(issue.published_at, msg("%(reference)s published", reference=reference))
     # How it stands when the file is made.
     sequel = letters.sequel(session, act, issue_id=issue.id, name="addressee")
     yield from (_Event(act.at, said, (reference,)) for said in sequel.sentences(withdrawals=True))
     if not issue.stands:
-        yield _Event(act.at, say("This letter no longer stands."), (reference, issue.end_reason))
+        yield _Event(act.at, msg("This letter no longer stands."), (reference, issue.end_reason))
 
 
 def _of_correspondence(one: IssueCorrespondence) -> Iterator[_Event]:
     letter = {"reference": one.issue.reference}
     for sent in one.deliveries:
         how = (sent.channel.value, sent.to_text, sent.tracking)
-        yield _Event(sent.dispatched_at, say("%(reference)s sent", **letter), how, (sent.slip,))
-        yield _Event(sent.confirmed_at, say("%(reference)s delivered", **letter), how, (sent.proof,))
-        yield _Event(sent.failed_at, say("%(reference)s did not arrive", **letter), (*how, sent.note))
+        yield _Event(sent.dispatched_at, msg("%(reference)s sent", **letter), how, (sent.slip,))
+        yield _Event(sent.confirmed_at, msg("%(reference)s delivered", **letter), how, (sent.proof,))
+        yield _Event(sent.failed_at, msg("%(reference)s did not arrive", **letter), (*how, sent.note))
     for answer in one.responses:
         details = (answer.from_text, answer.summary)
-        yield _Event(answer.received_at, say("%(reference)s answered", **letter), details, (answer.file,))
+        yield _Event(answer.received_at, msg("%(reference)s answered", **letter), details, (answer.file,))
 
 
-def _of_inquiry(session: Session, act: Act, one: InquiryView) -> Iterator[_Event]:
+def _of_inquiry(session: Session, act: Actor, one: InquiryView) -> Iterator[_Event]:
     who = " / ".join(members.get_member(session, act, member_id=one.member_id).names.values())
     files = tuple(service.inquiry_exhibits(session, act, inquiry_id=one.id).values())
-    yield _Event(one.raised_at, say("Inquiry raised"), (who, one.text, one.url), files)
-    yield _Event(one.forwarded_at, say("Inquiry forwarded"), (who,))
-    yield _Event(one.answered_at, say("Inquiry answered"), (who, one.answer))
+    yield _Event(one.raised_at, msg("Inquiry raised"), (who, one.text, one.url), files)
+    yield _Event(one.forwarded_at, msg("Inquiry forwarded"), (who,))
+    yield _Event(one.answered_at, msg("Inquiry answered"), (who, one.answer))
 
 
 def _path(file: Attachment) -> str:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from datetime import date
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, in_languages, say, say_n
+from portal.core.i18n.messages import LazyMessage, in_languages, msg, msg_plural
 from portal.correspondence.demand_status import Assessment, Standing
 from portal.drafting.text.document import Block, BlockKind, Document, Section, from_json
 from portal.drafting.text.markup import escaped, plain
@@ -21,11 +21,11 @@ LANGUAGES: Final = ("en", "ja")
 """In which a text for others than the addressee is written, whatever the letter's languages are."""
 
 Text = Mapping[str, str]
-Part = tuple[Sentence, Sequence[Sentence]]
+Part = tuple[LazyMessage, Sequence[LazyMessage]]
 """A heading and its paragraphs."""
 
 
-def _day(day: date) -> Sentence:
+def _day(day: date) -> LazyMessage:
     return in_languages({language: western(day, language) for language in LANGUAGES})
 
 
@@ -49,9 +49,9 @@ class Case:
         }
 
     @property
-    def lead(self) -> Sentence:
+    def lead(self) -> LazyMessage:
         """The letter in one sentence."""
-        return say_n(
+        return msg_plural(
             "%(association)s issued the letter %(reference)s to %(addressee)s on %(day)s, on behalf of "
             "%(n)s member.",
             "%(association)s issued the letter %(reference)s to %(addressee)s on %(day)s, on behalf of "
@@ -64,62 +64,65 @@ class Case:
 def press_statement(case: Case) -> Document:
     """What the press is told; nothing of the addressee's answers, which are not public."""
     demands = [_demand(one) for one in case.demands]
-    title = say("%(association)s writes to %(addressee)s: “%(subject)s”", **case.who)
+    title = msg("%(association)s writes to %(addressee)s: “%(subject)s”", **case.who)
     return _document(
-        case, title, [_about(case), (say("What is asked"), demands), _backers(case), _check(case)]
+        case, title, [_about(case), (msg("What is asked"), demands), _backers(case), _check(case)]
     )
 
 
 def public_statement(case: Case) -> Document:
     """How the addressee has answered, for the association to make public if it decides so."""
-    position = say(
+    position = msg(
         "We welcome technology that respects the rights of those who create. We expect each of our demands "
         "to be met, and remain ready to talk."
     )
-    parts = [_about(case), _outcome(case), (say("Our position"), [position]), _backers(case), _check(case)]
-    return _document(case, say("Statement on our letter to %(addressee)s", **case.who), parts)
+    parts = [_about(case), _outcome(case), (msg("Our position"), [position]), _backers(case), _check(case)]
+    return _document(case, msg("Statement on our letter to %(addressee)s", **case.who), parts)
 
 
 def to_regulator(case: Case) -> Document:
     """The association's own letter to a ministry or regulator; members are named as they are in public."""
     asked = [
-        say("We ask you to examine the conduct that the enclosed letter describes, to ask %(addressee)s for "
-            "an account of it, and to take the measures within your powers.", **case.who),
-        say("The association makes this request in its own name. It is ready to present the exhibits."),
-    ]  # fmt: skip
-    to = (say("Addressee"), [say("(Fill in: the ministry or authority, and its office.)")])
-    parts = [to, _about(case), _outcome(case), (say("Our request"), asked), _backers(case), _check(case)]
-    return _document(case, say("Request to examine the conduct of %(addressee)s", **case.who), parts)
+        msg(
+            "We ask you to examine the conduct that the enclosed letter describes, to ask %(addressee)s for "
+            "an account of it, and to take the measures within your powers.",
+            **case.who,
+        ),
+        msg("The association makes this request in its own name. It is ready to present the exhibits."),
+    ]
+    to = (msg("Addressee"), [msg("(Fill in: the ministry or authority, and its office.)")])
+    parts = [to, _about(case), _outcome(case), (msg("Our request"), asked), _backers(case), _check(case)]
+    return _document(case, msg("Request to examine the conduct of %(addressee)s", **case.who), parts)
 
 
 _TERMS: Final[Sequence[Part]] = (
-    (say("Works and uses"), [say("(Fill in: which works; training, output or both; where; how long.)")]),
-    (say("Safeguards"), [say("(Fill in: filters, credit, reports, audit, and how a work is taken out.)")]),
-    (say("Past use"), [say("(Fill in: what is disclosed and what is deleted.) No claim is waived here.")]),
-    (say("Remuneration"), [say("Each member agrees on it by itself, and tells no other member.")]),
-    (say("Law and disputes"), [say("(Fill in: the governing law, and the court or arbitration.)")]),
-    (say("No commitment"), [say("This sheet binds nobody. Each member is free to license, or not to.")]),
+    (msg("Works and uses"), [msg("(Fill in: which works; training, output or both; where; how long.)")]),
+    (msg("Safeguards"), [msg("(Fill in: filters, credit, reports, audit, and how a work is taken out.)")]),
+    (msg("Past use"), [msg("(Fill in: what is disclosed and what is deleted.) No claim is waived here.")]),
+    (msg("Remuneration"), [msg("Each member agrees on it by itself, and tells no other member.")]),
+    (msg("Law and disputes"), [msg("(Fill in: the governing law, and the court or arbitration.)")]),
+    (msg("No commitment"), [msg("This sheet binds nobody. Each member is free to license, or not to.")]),
 )
 
 
 def term_sheet(case: Case, mandators: Sequence[Text]) -> Document:
     """The skeleton of a licence for those who gave the mandate. It has no place for a common price."""
-    parties = say("%(association)s negotiates with %(addressee)s for these members only:", **case.who)
-    parts = [(say("Parties"), [parties, *map(in_languages, mandators)]), *_TERMS]
-    return _document(case, say("Term sheet for a licence to %(addressee)s", **case.who), parts)
+    parties = msg("%(association)s negotiates with %(addressee)s for these members only:", **case.who)
+    parts = [(msg("Parties"), [parties, *map(in_languages, mandators)]), *_TERMS]
+    return _document(case, msg("Term sheet for a licence to %(addressee)s", **case.who), parts)
 
 
 def to_addressee(case: Case, gone: Sequence[Text]) -> Document:
     """What the register has gained since the letter; *gone* are those who withdrew and may be named to it."""
-    parts = [_about(case), (say("Companies that withdrew"), [*map(in_languages, gone)]), _check(case)]
-    return _document(case, say("Supplement to %(reference)s", **case.who), parts)
+    parts = [_about(case), (msg("Companies that withdrew"), [*map(in_languages, gone)]), _check(case)]
+    return _document(case, msg("Supplement to %(reference)s", **case.who), parts)
 
 
 def follow_up(case: Case, deadline: date) -> Document:
     """A letter that opens and closes as the first did, and asks again by *deadline* what is not met."""
     first = from_json(case.letter)
     unmet = [one for one in case.demands if one.assessment is not Assessment.met]
-    recalled = (say("Our earlier letter"), [case.lead, *(_stands(one) for one in case.demands)])
+    recalled = (msg("Our earlier letter"), [case.lead, *(_stands(one) for one in case.demands)])
 
     def sections(language: str) -> Iterator[Section]:
         words = {one.number: one.text for one in first.demands(language)}
@@ -129,10 +132,10 @@ def follow_up(case: Case, deadline: date) -> Document:
         )
         yield from (one for one in first.sections[language] if one.id == "standing")
         yield _section("earlier", recalled, language)
-        yield Section("demands", say("What we ask again").render(language), again)
+        yield Section("demands", msg("What we ask again").render(language), again)
         yield from (one for one in first.sections[language] if one.id in {"talks", "rights"})
 
-    title = say("Follow-up to our letter %(reference)s", **case.who)
+    title = msg("Follow-up to our letter %(reference)s", **case.who)
     return replace(
         first,
         subject={language: title.render(language) for language in first.languages},
@@ -153,7 +156,7 @@ def as_text(document: Document, language: str) -> str:
 
 
 def _about(case: Case) -> Part:
-    return say("The letter"), [case.lead, *case.sequel.sentences(withdrawals=True)]
+    return msg("The letter"), [case.lead, *case.sequel.sentences(withdrawals=True)]
 
 
 def _backers(case: Case) -> Part:
@@ -161,37 +164,37 @@ def _backers(case: Case) -> Part:
     said = [*map(in_languages, names)]
     if unnamed := case.sequel.total - len(names):
         said.append(
-            say_n(
+            msg_plural(
                 "%(n)s member is counted and not named.", "%(n)s members are counted and not named.", unnamed
             )
         )
-    return say("Who stands behind it"), said
+    return msg("Who stands behind it"), said
 
 
 def _check(case: Case) -> Part:
-    said = [say("Anyone can check the letter, and how it stands, at %(url)s", url=case.letter["verify_url"])]
+    said = [msg("Anyone can check the letter, and how it stands, at %(url)s", url=case.letter["verify_url"])]
     if contact := case.letter["association"].get("contact"):
-        said.append(say("The association answers questions at %(email)s.", email=contact))
-    return say("How to check it"), said
+        said.append(msg("The association answers questions at %(email)s.", email=contact))
+    return msg("How to check it"), said
 
 
 def _outcome(case: Case) -> Part:
-    return say("What was asked, and what came of it"), [
+    return msg("What was asked, and what came of it"), [
         said for one in case.demands for said in (_demand(one), _stands(one))
     ]
 
 
-def _demand(one: Standing) -> Sentence:
-    return say("Demand %(n)s: %(text)s", n=one.demand.number, text=in_languages(one.demand.text))
+def _demand(one: Standing) -> LazyMessage:
+    return msg("Demand %(n)s: %(text)s", n=one.demand.number, text=in_languages(one.demand.text))
 
 
-def _stands(one: Standing) -> Sentence:
+def _stands(one: Standing) -> LazyMessage:
     n = one.demand.number
     return {
-        Assessment.met: say("Demand %(n)s has been met.", n=n),
-        Assessment.partly: say("Demand %(n)s has been met only in part.", n=n),
-        Assessment.refused: say("Demand %(n)s has been refused.", n=n),
-        Assessment.unanswered: say("Demand %(n)s has not been answered.", n=n),
+        Assessment.met: msg("Demand %(n)s has been met.", n=n),
+        Assessment.partly: msg("Demand %(n)s has been met only in part.", n=n),
+        Assessment.refused: msg("Demand %(n)s has been refused.", n=n),
+        Assessment.unanswered: msg("Demand %(n)s has not been answered.", n=n),
     }[one.assessment]
 
 
@@ -204,7 +207,7 @@ def _section(section_id: str, part: Part, language: str) -> Section:
     return Section(section_id, heading.render(language), tuple(blocks))
 
 
-def _document(case: Case, title: Sentence, parts: Sequence[Part]) -> Document:
+def _document(case: Case, title: LazyMessage, parts: Sequence[Part]) -> Document:
     """A part without paragraphs is left out."""
     stamp = "予行 / REHEARSAL " if case.letter["rehearsal"] else ""
     filled = [part for part in parts if part[1]]

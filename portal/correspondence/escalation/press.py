@@ -9,15 +9,15 @@ from functools import partial
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import say, text_in
+from portal.core.i18n.messages import msg, text_in
 from portal.correspondence import demand_status
 from portal.correspondence.escalation import documents
 from portal.letters import service as letters
 from portal.letters.bundles import archive
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.service import PublicLetterPage
 
 
@@ -31,12 +31,12 @@ def case_of(page: PublicLetterPage) -> documents.Case:
 
 def preview(page: PublicLetterPage, language: str) -> str:
     """What the preview of a link to the letter says."""
-    ended = [] if page.sequel.stands else [say("This letter no longer stands.")]
+    ended = [] if page.sequel.stands else [msg("This letter no longer stands.")]
     said = [*ended, case_of(page).lead, *page.sequel.sentences()[-1:]]
     return " ".join(one.render(language) for one in said)
 
 
-def kit(session: Session, _act: Act, *, page: PublicLetterPage, house: House) -> bytes:
+def kit(session: Session, _act: Actor, *, page: PublicLetterPage, house: Installation) -> bytes:
     """The press kit as a ZIP file.
 
     In each language the statement and the names, one a line; the sealed PDF and the record of the letter
@@ -44,7 +44,7 @@ def kit(session: Session, _act: Act, *, page: PublicLetterPage, house: House) ->
     """
     letters.require_standing(page.issue)
     if (first := page.sequel.first) and not first.stands:
-        raise Conflict(say("%(reference)s no longer stands.", reference=first.reference))
+        raise Conflict(msg("%(reference)s no longer stands.", reference=first.reference))
     statement = documents.press_statement(case_of(page))
     paths: dict[str, Callable[[], bytes]] = {}
     for language in documents.LANGUAGES:
@@ -65,9 +65,9 @@ def _held(page: PublicLetterPage, language: str, zone: str) -> str:
     """The line above a statement that is handed out before the letter is public."""
     if page.issue.published_at:
         return ""
-    said = say("Not published yet: not to be reported.")
+    said = msg("Not published yet: not to be reported.")
     if page.embargo:
-        said = say(
+        said = msg(
             "Under embargo: not to be reported before %(time)s.",
             time=" ".join(write_instant(page.embargo, Style(language, zone))),
         )

@@ -7,9 +7,9 @@ from datetime import date
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.demand_status import Assessment
@@ -21,12 +21,12 @@ from portal.drafting.text.document import Document
 from portal.letters import service as letters
 
 
-def draft(session: Session, act: Act, *, issue_id: str, purpose: str, today: date) -> Document:
+def draft(session: Session, act: Actor, *, issue_id: str, purpose: str, today: date) -> Document:
     """A prepared text, for staff. *purpose*: ``regulator``, ``statement``, ``terms`` or ``supplement``.
 
     Raises `NotFound` for another, `Conflict` where the letter does not stand or the gate is closed.
     """
-    require(act, Permission.record_read)
+    require_permission(act, Permission.record_read)
     issue, case = _case(session, act, issue_id, today)
     match purpose:
         case Step.regulator:
@@ -45,23 +45,25 @@ def draft(session: Session, act: Act, *, issue_id: str, purpose: str, today: dat
     raise NotFound
 
 
-def follow_up(session: Session, act: Act, *, issue_id: str, deadline: date, today: date) -> LetterView:
+def follow_up(session: Session, act: Actor, *, issue_id: str, deadline: date, today: date) -> LetterView:
     """Begin a letter that asks again for what is not met; it is edited and voted on as any other.
 
-    Raises `Conflict` where nothing is left to ask, `Invalid` for a deadline that has come.
+    Raises `Conflict` where nothing is left to ask, `ValidationError` for a deadline that has come.
     """
-    require(act, Permission.letter_create)
+    require_permission(act, Permission.letter_create)
     issue, case = _case(session, act, issue_id, today)
     if all(one.assessment is Assessment.met for one in case.demands):
-        raise Conflict(say("All demands are met."))
+        raise Conflict(msg("All demands are met."))
     if deadline <= today:
-        raise Invalid([Problem("deadline", say("Choose a day that is still to come."))])
+        raise ValidationError([FieldError("deadline", msg("Choose a day that is still to come."))])
     return follow_ups.follow_up(
         session, act, letter_id=issue.letter_id, text=documents.follow_up(case, deadline)
     )
 
 
-def _case(session: Session, act: Act, issue_id: str, today: date) -> tuple[letters.IssueView, documents.Case]:
+def _case(
+    session: Session, act: Actor, issue_id: str, today: date
+) -> tuple[letters.IssueView, documents.Case]:
     page = letters.as_if_published(session, act, issue_id=issue_id)
     letters.require_standing(page.issue)
     view = service.correspondence(session, act, campaign_id=page.issue.campaign_id, today=today)

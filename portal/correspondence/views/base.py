@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from flask import Blueprint, Response
 
-from portal.core.errors import Conflict, Invalid, Problem, ProofNeeded
+from portal.core.errors import Conflict, FieldError, ProofNeeded, ValidationError
 from portal.identity.views.base import keep_problems
 from portal.letters.views.base import house
 from portal.web.forms import Form
@@ -42,7 +42,7 @@ class Undone:
     """A form that is to be shown (again): the page's status, and the problems that are at no field."""
 
     status: int
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
 
 
 def attempt(form: Form, do: Callable[[], _Result]) -> _Result | Undone:
@@ -51,7 +51,7 @@ def attempt(form: Form, do: Callable[[], _Result]) -> _Result | Undone:
         return Undone(422 if form.errors else 200)
     try:
         return do()
-    except Invalid as error:
+    except ValidationError as error:
         return Undone(error.status, keep_problems(form, error))
     except (Conflict, ProofNeeded) as error:
-        return Undone(error.status, (Problem("", error.sentence),))
+        return Undone(error.status, (FieldError("", error.sentence),))

@@ -7,33 +7,40 @@ from flask.typing import ResponseReturnValue
 from werkzeug.datastructures import FileStorage
 
 from portal import db
-from portal.core.errors import Invalid, NotFound
-from portal.core.i18n.messages import say
+from portal.core.errors import NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, service
-from portal.correspondence.models import Channel, DeliveryState, InquiryState, Sight
+from portal.correspondence.models import Channel, DeliveryState, InquiryState, MemberAccess
 from portal.correspondence.service import Attachment
 from portal.correspondence.views.base import as_download, bp, instant, today
 from portal.identity import service as identity
 from portal.letters.views.base import house
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.parameters import name_sent
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 STATE_TONES = {
-    DeliveryState.prepared: "plain", DeliveryState.dispatched: "wait", DeliveryState.confirmed: "good",
-    DeliveryState.failed: "bad", InquiryState.open: "wait", InquiryState.forwarded: "info",
+    DeliveryState.prepared: "plain",
+    DeliveryState.dispatched: "wait",
+    DeliveryState.confirmed: "good",
+    DeliveryState.failed: "bad",
+    InquiryState.open: "wait",
+    InquiryState.forwarded: "info",
     InquiryState.answered: "good",
-}  # fmt: skip
+}
 STATE_WORDS = {
-    DeliveryState.prepared: say("Prepared"), DeliveryState.dispatched: say("Dispatched"),
-    DeliveryState.confirmed: say("Confirmed"), DeliveryState.failed: say("Failed"),
-    InquiryState.open: say("Open"), InquiryState.forwarded: say("Forwarded"),
-    InquiryState.answered: say("Answered"),
-}  # fmt: skip
+    DeliveryState.prepared: msg("Prepared"),
+    DeliveryState.dispatched: msg("Dispatched"),
+    DeliveryState.confirmed: msg("Confirmed"),
+    DeliveryState.failed: msg("Failed"),
+    InquiryState.open: msg("Open"),
+    InquiryState.forwarded: msg("Forwarded"),
+    InquiryState.answered: msg("Answered"),
+}
 
 
 def _status(form: Form, problems: tuple[object, ...] = ()) -> int:
@@ -60,12 +67,18 @@ def _download(attachment: Attachment | None) -> Response:
 @route(bp, "/campaigns/<campaign_id>/correspondence", Permission.correspondence_read)
 def index(campaign_id: str) -> ResponseReturnValue:
     """Letters, their deliveries and responses, demands with their deadlines, inquiries."""
-    view = db.read(service.correspondence, current_act(), campaign_id=campaign_id, today=today())
+    view = db.read(service.correspondence, current_actor(), campaign_id=campaign_id, today=today())
     return render_template(
-        "correspondence/index.html", view=view, act=current_act(), tones=STATE_TONES, words=STATE_WORDS,
-        channels=forms.CHANNEL_WORDS, assessments=forms.ASSESSMENT_WORDS, P=Permission,
+        "correspondence/index.html",
+        view=view,
+        act=current_actor(),
+        tones=STATE_TONES,
+        words=STATE_WORDS,
+        channels=forms.CHANNEL_WORDS,
+        assessments=forms.ASSESSMENT_WORDS,
+        P=Permission,
         sight_form=forms.SightForm(sight=view.sight.value),
-    )  # fmt: skip
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/correspondence/sight", Permission.campaign_edit, methods=("POST",))
@@ -73,25 +86,29 @@ def sight(campaign_id: str) -> ResponseReturnValue:
     """Say what members see."""
     form = forms.SightForm()
     if not form.validate_on_submit():
-        raise Invalid([], say("Choose what members see."))
-    db.run(service.set_sight, current_act(), campaign_id=campaign_id, sight=Sight(form.sight.data))
-    return done(say("Saved: members see this from now on."), ".index", campaign_id=campaign_id)
+        raise ValidationError([], msg("Choose what members see."))
+    db.run(service.set_sight, current_actor(), campaign_id=campaign_id, sight=MemberAccess(form.sight.data))
+    return flash_and_redirect(msg("Saved: members see this from now on."), ".index", campaign_id=campaign_id)
 
 
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
 def prepare(issue_id: str) -> ResponseReturnValue:
     """Prepare a delivery of a sealed letter."""
-    issue = db.read(service.issue, current_act(), issue_id=issue_id)
+    issue = db.read(service.issue, current_actor(), issue_id=issue_id)
     form = forms.DeliveryForm()
     problems: tuple[object, ...] = ()
     if form.validate_on_submit():
         try:
             made = db.run(
-                service.prepare_delivery, current_act(), issue_id=issue_id,
-                channel=Channel(form.channel.data), to_text=form.to_text.data or "", note=form.note.data,
-            )  # fmt: skip
-            return done(say("The delivery is prepared."), ".delivery", delivery_id=made.id)
-        except Invalid as error:
+                service.prepare_delivery,
+                current_actor(),
+                issue_id=issue_id,
+                channel=Channel(form.channel.data),
+                to_text=form.to_text.data or "",
+                note=form.note.data,
+            )
+            return flash_and_redirect(msg("The delivery is prepared."), ".delivery", delivery_id=made.id)
+        except ValidationError as error:
             problems = error.problems
     page = render_template("correspondence/prepare.html", form=form, issue=issue, problems=problems)
     return page, _status(form, problems)
@@ -111,17 +128,23 @@ def _delivery_page(
     fail_form: forms.FailForm | None = None,
     problems: tuple[object, ...] = (),
 ) -> ResponseReturnValue:
-    view = db.read(service.delivery, current_act(), delivery_id=delivery_id)
-    issue = db.read(service.issue, current_act(), issue_id=view.issue_id)
-    senders = db.read(lambda s, _a: identity.people(s, filter(None, [view.dispatched_by])), current_act())
+    view = db.read(service.delivery, current_actor(), delivery_id=delivery_id)
+    issue = db.read(service.issue, current_actor(), issue_id=view.issue_id)
+    senders = db.read(lambda s, _a: identity.people(s, filter(None, [view.dispatched_by])), current_actor())
     shown = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]
     page = render_template(
-        "correspondence/delivery.html", view=view, issue=issue, problems=problems, senders=senders,
+        "correspondence/delivery.html",
+        view=view,
+        issue=issue,
+        problems=problems,
+        senders=senders,
         dispatch_form=dispatch_form or forms.DispatchForm(formdata=None),
         confirm_form=confirm_form or forms.ConfirmForm(formdata=None),
         fail_form=fail_form or forms.FailForm(formdata=None),
-        tones=STATE_TONES, words=STATE_WORDS, channels=forms.CHANNEL_WORDS,
-    )  # fmt: skip
+        tones=STATE_TONES,
+        words=STATE_WORDS,
+        channels=forms.CHANNEL_WORDS,
+    )
     return page, 422 if shown else 200
 
 
@@ -133,12 +156,16 @@ def dispatch(delivery_id: str) -> ResponseReturnValue:
         return _delivery_page(delivery_id, dispatch_form=form)
     try:
         db.run(
-            service.dispatch_delivery, current_act(), delivery_id=delivery_id, at=instant(form.at.data),
-            tracking=form.tracking.data, slip=_stored(form.slip.data),
-        )  # fmt: skip
-    except Invalid as error:
+            service.dispatch_delivery,
+            current_actor(),
+            delivery_id=delivery_id,
+            at=instant(form.at.data),
+            tracking=form.tracking.data,
+            slip=_stored(form.slip.data),
+        )
+    except ValidationError as error:
         return _delivery_page(delivery_id, dispatch_form=form, problems=error.problems)
-    return done(say("Recorded: it has left the house."), ".delivery", delivery_id=delivery_id)
+    return flash_and_redirect(msg("Recorded: it has left the house."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/confirm", Permission.delivery_record, methods=("POST",))
@@ -149,12 +176,15 @@ def confirm(delivery_id: str) -> ResponseReturnValue:
         return _delivery_page(delivery_id, confirm_form=form)
     try:
         db.run(
-            service.confirm_delivery, current_act(), delivery_id=delivery_id, at=instant(form.at.data),
+            service.confirm_delivery,
+            current_actor(),
+            delivery_id=delivery_id,
+            at=instant(form.at.data),
             proof=_stored(form.proof.data),
-        )  # fmt: skip
-    except Invalid as error:
+        )
+    except ValidationError as error:
         return _delivery_page(delivery_id, confirm_form=form, problems=error.problems)
-    return done(say("Recorded: it has arrived."), ".delivery", delivery_id=delivery_id)
+    return flash_and_redirect(msg("Recorded: it has arrived."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/fail", Permission.delivery_record, methods=("POST",))
@@ -165,37 +195,47 @@ def fail(delivery_id: str) -> ResponseReturnValue:
         return _delivery_page(delivery_id, fail_form=form)
     try:
         db.run(
-            service.fail_delivery, current_act(), delivery_id=delivery_id, at=instant(form.at.data),
+            service.fail_delivery,
+            current_actor(),
+            delivery_id=delivery_id,
+            at=instant(form.at.data),
             note=form.note.data or "",
-        )  # fmt: skip
-    except Invalid as error:
+        )
+    except ValidationError as error:
         return _delivery_page(delivery_id, fail_form=form, problems=error.problems)
-    return done(say("Recorded: it did not arrive."), ".delivery", delivery_id=delivery_id)
+    return flash_and_redirect(msg("Recorded: it did not arrive."), ".delivery", delivery_id=delivery_id)
 
 
 @route(bp, "/deliveries/<delivery_id>/proof", Permission.correspondence_read)
 def proof(delivery_id: str) -> ResponseReturnValue:
     """The proof file of a delivery: of its arrival, with ``?of=dispatch`` of its dispatch."""
-    view = db.read(service.delivery, current_act(), delivery_id=delivery_id)
+    view = db.read(service.delivery, current_actor(), delivery_id=delivery_id)
     return _download(view.slip if request.args.get("of") == "dispatch" else view.proof)
 
 
 @route(bp, "/issues/<issue_id>/responses/new", Permission.response_record, methods=("GET", "POST"))
 def respond(issue_id: str) -> ResponseReturnValue:
     """Record a response, and how it answers each demand."""
-    issue = db.read(service.issue, current_act(), issue_id=issue_id)
-    demands = db.read(service.demands, current_act(), issue_id=issue_id)
+    issue = db.read(service.issue, current_actor(), issue_id=issue_id)
+    demands = db.read(service.demands, current_actor(), issue_id=issue_id)
     form = forms.response_form(demands)
     problems: tuple[object, ...] = ()
     if form.validate_on_submit():
         try:
             db.run(
-                service.record_response, current_act(), issue_id=issue_id,
-                received_at=instant(form.received_at.data), from_text=form.from_text.data or "",
-                summary=form.summary.data or "", assessed=form.assessed(), file=_stored(form.file.data),
-            )  # fmt: skip
-            return done(say("The response is recorded."), ".index", campaign_id=issue.campaign_id)
-        except Invalid as error:
+                service.record_response,
+                current_actor(),
+                issue_id=issue_id,
+                received_at=instant(form.received_at.data),
+                from_text=form.from_text.data or "",
+                summary=form.summary.data or "",
+                assessed=form.assessed(),
+                file=_stored(form.file.data),
+            )
+            return flash_and_redirect(
+                msg("The response is recorded."), ".index", campaign_id=issue.campaign_id
+            )
+        except ValidationError as error:
             problems = error.problems
     page = render_template(
         "correspondence/respond.html", form=form, issue=issue, demands=demands, problems=problems
@@ -206,7 +246,7 @@ def respond(issue_id: str) -> ResponseReturnValue:
 @route(bp, "/responses/<response_id>/file", Permission.correspondence_read)
 def response(response_id: str) -> ResponseReturnValue:
     """The response as received."""
-    return _download(db.read(service.response, current_act(), response_id=response_id).file)
+    return _download(db.read(service.response, current_actor(), response_id=response_id).file)
 
 
 # --- inquiries ------------------------------------------------------------------------------------
@@ -215,17 +255,25 @@ def response(response_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/inquiries/new", Permission.inquiry_raise, methods=("GET", "POST"))
 def inquire(campaign_id: str) -> ResponseReturnValue:
     """Raise an inquiry in the member's own name."""
-    db.read(service.correspondence, current_act(), campaign_id=campaign_id, today=today())  # 404 if not ours
+    db.read(
+        service.correspondence, current_actor(), campaign_id=campaign_id, today=today()
+    )  # 404 if not ours
     form = forms.InquiryForm()
     problems: tuple[object, ...] = ()
     if form.validate_on_submit():
         try:
             made = db.run(
-                service.raise_inquiry, current_act(), campaign_id=campaign_id, text=form.text.data or "",
-                url=form.url.data, exhibits=[*filter(None, map(_stored, form.exhibits.data or ()))],
-            )  # fmt: skip
-            return done(say("Your inquiry is with the secretariat."), ".inquiry", inquiry_id=made.id)
-        except Invalid as error:
+                service.raise_inquiry,
+                current_actor(),
+                campaign_id=campaign_id,
+                text=form.text.data or "",
+                url=form.url.data,
+                exhibits=[*filter(None, map(_stored, form.exhibits.data or ()))],
+            )
+            return flash_and_redirect(
+                msg("Your inquiry is with the secretariat."), ".inquiry", inquiry_id=made.id
+            )
+        except ValidationError as error:
             problems = error.problems
     page = render_template(
         "correspondence/inquire.html", form=form, campaign_id=campaign_id, problems=problems
@@ -240,27 +288,31 @@ def inquiry(inquiry_id: str) -> ResponseReturnValue:
 
 
 def _inquiry_page(inquiry_id: str, form: forms.AnswerForm) -> ResponseReturnValue:
-    view = db.read(service.inquiry, current_act(), inquiry_id=inquiry_id)
+    view = db.read(service.inquiry, current_actor(), inquiry_id=inquiry_id)
     page = render_template(
-        "correspondence/inquiry.html", view=view, form=form, tones=STATE_TONES, words=STATE_WORDS,
-        exhibits=db.read(service.inquiry_exhibits, current_act(), inquiry_id=inquiry_id),
-        member=db.read(lambda s, _a: members.roll_members(s, [view.member_id])[0], current_act()),
-        handles=current_act().may(Permission.inquiry_handle),
-    )  # fmt: skip
+        "correspondence/inquiry.html",
+        view=view,
+        form=form,
+        tones=STATE_TONES,
+        words=STATE_WORDS,
+        exhibits=db.read(service.inquiry_exhibits, current_actor(), inquiry_id=inquiry_id),
+        member=db.read(lambda s, _a: members.roll_members(s, [view.member_id])[0], current_actor()),
+        handles=current_actor().may(Permission.inquiry_handle),
+    )
     return page, _status(form)
 
 
 @route(bp, "/inquiries/<inquiry_id>/exhibits/<int:number>", Permission.correspondence_read)
 def inquiry_exhibit(inquiry_id: str, number: int) -> ResponseReturnValue:
     """A file that was given with an inquiry."""
-    return _download(db.read(service.inquiry_exhibits, current_act(), inquiry_id=inquiry_id).get(number))
+    return _download(db.read(service.inquiry_exhibits, current_actor(), inquiry_id=inquiry_id).get(number))
 
 
 @route(bp, "/inquiries/<inquiry_id>/forward", Permission.inquiry_handle, methods=("POST",))
 def forward(inquiry_id: str) -> ResponseReturnValue:
     """Record that the inquiry was passed on to the addressee."""
-    db.run(service.forward_inquiry, current_act(), inquiry_id=inquiry_id)
-    return done(say("Recorded: the inquiry was forwarded."), ".inquiry", inquiry_id=inquiry_id)
+    db.run(service.forward_inquiry, current_actor(), inquiry_id=inquiry_id)
+    return flash_and_redirect(msg("Recorded: the inquiry was forwarded."), ".inquiry", inquiry_id=inquiry_id)
 
 
 @route(bp, "/inquiries/<inquiry_id>/answer", Permission.inquiry_handle, methods=("POST",))
@@ -269,5 +321,5 @@ def answer(inquiry_id: str) -> ResponseReturnValue:
     form = forms.AnswerForm()
     if not form.validate_on_submit():
         return _inquiry_page(inquiry_id, form)
-    db.run(service.answer_inquiry, current_act(), inquiry_id=inquiry_id, answer=form.answer.data or "")
-    return done(say("The answer is recorded."), ".inquiry", inquiry_id=inquiry_id)
+    db.run(service.answer_inquiry, current_actor(), inquiry_id=inquiry_id, answer=form.answer.data or "")
+    return flash_and_redirect(msg("The answer is recorded."), ".inquiry", inquiry_id=inquiry_id)

@@ -7,7 +7,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, service
 from portal.correspondence.escalation import case_file as escalation_case_file
@@ -17,28 +17,30 @@ from portal.correspondence.escalation.suggestions import suggested
 from portal.correspondence.views.base import Undone, as_download, attempt, bp, today
 from portal.drafting.docx import writer
 from portal.web.access import route
-from portal.web.context import current_act
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
 
 
 @route(bp, "/campaigns/<campaign_id>/next", Permission.record_read)
 def steps(campaign_id: str) -> ResponseReturnValue:
     """What can be done about the newest letter that stands and demands something."""
-    act = current_act()
+    act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     view = db.read(service.correspondence, act, campaign_id=campaign_id, today=today())
     last = next((one for one in reversed(view.issues) if one.demands and one.issue.stands), None)
     return render_template(
-        "correspondence/steps.html", campaign=campaign, last=last,
+        "correspondence/steps.html",
+        campaign=campaign,
+        last=last,
         why=suggested(campaign.stage, last.demands if last else ()),
         gate=db.read(mandates.gate, act, campaign_id=campaign_id),
-    )  # fmt: skip
+    )
 
 
 @route(bp, "/issues/<issue_id>/prepared/<purpose>", Permission.record_read)
 def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
     """A prepared draft to be read; with ``?as=docx`` as a Word file."""
-    act = current_act()
+    act = current_actor()
     issue = db.read(service.issue, act, issue_id=issue_id)
     document = db.read(escalation.draft, act, issue_id=issue_id, purpose=purpose, today=today())
     if request.args.get("as") == "docx":
@@ -50,7 +52,7 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>/follow-up", Permission.letter_create, methods=("GET", "POST"))
 def follow_up(issue_id: str) -> ResponseReturnValue:
     """Begin a letter that asks again."""
-    act, form = current_act(), forms.FollowUpForm()
+    act, form = current_actor(), forms.FollowUpForm()
     issue = db.read(service.issue, act, issue_id=issue_id)
     made = attempt(
         form,
@@ -63,22 +65,22 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
             "correspondence/follow_up.html", issue=issue, form=form, problems=made.problems
         )
         return page, made.status
-    return done(
-        say("The draft is composed. Read it, and change what you want."), "drafting.edit", letter_id=made.id
+    return flash_and_redirect(
+        msg("The draft is composed. Read it, and change what you want."), "drafting.edit", letter_id=made.id
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/litigation-file", Permission.record_read, methods=("POST",))
 def case_file(campaign_id: str) -> ResponseReturnValue:
     """Have the file for litigation put together."""
-    errand_id = db.run(escalation_case_file.ask, current_act(), campaign_id=campaign_id)
+    errand_id = db.run(escalation_case_file.ask, current_actor(), campaign_id=campaign_id)
     return redirect(url_for("errands.show", errand_id=errand_id), 303)
 
 
 @route(bp, "/campaigns/<campaign_id>/mandate", Permission.mandate_give, methods=("GET", "POST"))
 def mandate(campaign_id: str) -> ResponseReturnValue:
     """A member gives the mandate to negotiate, or revokes it."""
-    since = db.read(mandates.own_mandate, current_act(), campaign_id=campaign_id)
+    since = db.read(mandates.own_mandate, current_actor(), campaign_id=campaign_id)
     # What the button said, not how things stand now: a form that is sent twice must not undo itself.
     given = request.form.get("do") == "give" if request.method == "POST" else since is None
     form = forms.MandateForm().binds(campaign_id, str(given))
@@ -87,17 +89,22 @@ def mandate(campaign_id: str) -> ResponseReturnValue:
     )
     if isinstance(made, Undone):
         return render_template(
-            "correspondence/mandate.html", campaign_id=campaign_id, form=form, since=since, given=given,
-            words=mandates.WORDS, problems=made.problems,
-        ), made.status  # fmt: skip
-    said = say("The mandate is given.") if given else say("The mandate is revoked.")
-    return done(said, ".mandate", campaign_id=campaign_id)
+            "correspondence/mandate.html",
+            campaign_id=campaign_id,
+            form=form,
+            since=since,
+            given=given,
+            words=mandates.WORDS,
+            problems=made.problems,
+        ), made.status
+    said = msg("The mandate is given.") if given else msg("The mandate is revoked.")
+    return flash_and_redirect(said, ".mandate", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/negotiation", Permission.wording_clear, methods=("GET", "POST"))
 def opinion(campaign_id: str) -> ResponseReturnValue:
     """Counsel says whether those who gave the mandate may negotiate together."""
-    act, form = current_act(), forms.OpinionForm()
+    act, form = current_actor(), forms.OpinionForm()
     db.read(campaigns.get, act, campaign_id)
     said = {
         "circle": form.circle.data,
@@ -106,10 +113,14 @@ def opinion(campaign_id: str) -> ResponseReturnValue:
     }
     made = attempt(form, lambda: db.run(mandates.decide, act, campaign_id=campaign_id, **said))
     if not isinstance(made, Undone):
-        return done(say("Your opinion is recorded."), ".steps", campaign_id=campaign_id)
+        return flash_and_redirect(msg("Your opinion is recorded."), ".steps", campaign_id=campaign_id)
     gate = db.read(mandates.gate, act, campaign_id=campaign_id)
     form.circle.data = gate.circle
     return render_template(
-        "correspondence/opinion.html", campaign_id=campaign_id, form=form, gate=gate,
-        words=mandates.WORDS, problems=made.problems,
-    ), made.status  # fmt: skip
+        "correspondence/opinion.html",
+        campaign_id=campaign_id,
+        form=form,
+        gate=gate,
+        words=mandates.WORDS,
+        problems=made.problems,
+    ), made.status

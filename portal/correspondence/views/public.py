@@ -6,7 +6,7 @@ from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms
 from portal.correspondence.escalation import documents, press
@@ -16,18 +16,18 @@ from portal.letters import service as letters
 from portal.letters.verification.service import count_check
 from portal.letters.views.base import house
 from portal.web.access import public, route
-from portal.web.context import current_act, language
-from portal.web.responses import done
+from portal.web.context import current_actor, language
+from portal.web.responses import flash_and_redirect
 
 LOCALES = {"en": "en_GB", "ja": "ja_JP"}
 """Open Graph wants a language with its country."""
-ISSUE_WORDS = {"published": say("Published"), "superseded": say("Superseded"), "withdrawn": say("Withdrawn")}
+ISSUE_WORDS = {"published": msg("Published"), "superseded": msg("Superseded"), "withdrawn": msg("Withdrawn")}
 
 
 @public(bp, "/letters")
 def published() -> ResponseReturnValue:
     """The letters that were published, the newest first."""
-    found = db.read(lambda session, _act: letters.public_letters(session), current_act())
+    found = db.read(lambda session, _act: letters.public_letters(session), current_actor())
     return render_template("correspondence/published.html", letters=found, states=ISSUE_WORDS)
 
 
@@ -38,10 +38,17 @@ def letter(reference: str) -> ResponseReturnValue:
     shown, languages = request.args.get("in") or language(), page.projection["languages"]
     shown = shown if shown in languages else languages[0]
     return render_template(
-        "correspondence/letter.html", letter=page.projection, issue=page.issue, withdrawn=page.withdrawn,
-        sequel=page.sequel, shown=shown, edition=page.edition, locale=LOCALES.get(shown),
-        preview=press.preview(page, shown), site=house().settings.base_url,
-    )  # fmt: skip
+        "correspondence/letter.html",
+        letter=page.projection,
+        issue=page.issue,
+        withdrawn=page.withdrawn,
+        sequel=page.sequel,
+        shown=shown,
+        edition=page.edition,
+        locale=LOCALES.get(shown),
+        preview=press.preview(page, shown),
+        site=house().settings.base_url,
+    )
 
 
 @public(bp, "/letters/<reference>/letter.public.pdf")
@@ -65,46 +72,50 @@ def press_statement(reference: str) -> ResponseReturnValue:
 def press_kit(reference: str) -> ResponseReturnValue:
     """Statement, names and sealed letter in one file."""
     page = _published(reference)
-    count_check(current_act(), "press-kit")
+    count_check(current_actor(), "press-kit")
     return _kit(page)
 
 
 @route(bp, "/issues/<issue_id>/press-kit.zip", Permission.letter_publish)
 def early_kit(issue_id: str) -> ResponseReturnValue:
     """The press kit, for staff to hand out under embargo."""
-    return _kit(db.read(letters.as_if_published, current_act(), issue_id=issue_id))
+    return _kit(db.read(letters.as_if_published, current_actor(), issue_id=issue_id))
 
 
 @route(bp, "/issues/<issue_id>/publication", Permission.letter_publish, methods=("GET", "POST"))
 def publication(issue_id: str) -> ResponseReturnValue:
     """Set the embargo, and read what the press will be told."""
-    act, form = current_act(), forms.EmbargoForm()
+    act, form = current_actor(), forms.EmbargoForm()
     page = db.read(letters.as_if_published, act, issue_id=issue_id)
     made = attempt(
         form, lambda: db.run(embargo.impose, act, issue_id=issue_id, until=instant(form.until.data))
     )
     if isinstance(made, Undone):
         return render_template(
-            "correspondence/publication.html", issue=page.issue, until=page.embargo, form=form,
-            document=documents.press_statement(press.case_of(page)), stands=page.sequel.stands,
+            "correspondence/publication.html",
+            issue=page.issue,
+            until=page.embargo,
+            form=form,
+            document=documents.press_statement(press.case_of(page)),
+            stands=page.sequel.stands,
             problems=made.problems,
-        ), made.status  # fmt: skip
-    return done(say("The embargo is set."), ".publication", issue_id=issue_id)
+        ), made.status
+    return flash_and_redirect(msg("The embargo is set."), ".publication", issue_id=issue_id)
 
 
 @route(bp, "/issues/<issue_id>/publication/cancel", Permission.letter_publish, methods=("POST",))
 def cancel_embargo(issue_id: str) -> ResponseReturnValue:
     """Take the time away; nothing is published by that."""
-    db.run(embargo.cancel, current_act(), issue_id=issue_id)
-    return done(
-        say("The embargo is cancelled; the letter stays unpublished."), ".publication", issue_id=issue_id
+    db.run(embargo.cancel, current_actor(), issue_id=issue_id)
+    return flash_and_redirect(
+        msg("The embargo is cancelled; the letter stays unpublished."), ".publication", issue_id=issue_id
     )
 
 
 def _published(reference: str) -> letters.PublicLetterPage:
-    return db.read(lambda session, _act: letters.public_letter(session, reference), current_act())
+    return db.read(lambda session, _act: letters.public_letter(session, reference), current_actor())
 
 
 def _kit(page: letters.PublicLetterPage) -> ResponseReturnValue:
-    data = db.read(press.kit, current_act(), page=page, house=house())
+    data = db.read(press.kit, current_actor(), page=page, house=house())
     return as_download(data, f"{page.issue.reference}.press-kit.zip", "application/zip")

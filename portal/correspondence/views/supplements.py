@@ -6,20 +6,20 @@ from flask import render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, service
 from portal.correspondence.views.base import Undone, attempt, bp
 from portal.letters import supplements as letter_supplements
 from portal.web.access import route
-from portal.web.context import current_act
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
 
 
 @route(bp, "/issues/<issue_id>/supplements", Permission.letter_withdraw, methods=("GET", "POST"))
 def supplements(issue_id: str) -> ResponseReturnValue:
     """What a letter has gained, and the two ways of adding to it."""
-    act = current_act()
+    act = current_actor()
     view = db.read(letter_supplements.outlook, act, issue_id=issue_id)
     form = forms.NoticeForm(kind="withdrawal" if view.unentered else "correction").binds(issue_id)
     text = {"ja": form.text_ja.data or "", "en": form.text_en.data or ""}
@@ -34,21 +34,23 @@ def supplements(issue_id: str) -> ResponseReturnValue:
             "correspondence/supplements.html", view=view, form=form, problems=made.problems
         )
         return page, made.status
-    said = say("The supplement is in the register. This draft tells the addressee of it.")
-    return done(said, ".prepared", issue_id=issue_id, purpose="supplement")
+    said = msg("The supplement is in the register. This draft tells the addressee of it.")
+    return flash_and_redirect(said, ".prepared", issue_id=issue_id, purpose="supplement")
 
 
 @route(bp, "/issues/<issue_id>/joining", Permission.letter_create, methods=("POST",))
 def joining(issue_id: str) -> ResponseReturnValue:
     """Begin the supplement by which further members join."""
-    letter_id = db.run(letter_supplements.begin, current_act(), issue_id=issue_id)
-    return done(say("The supplement is ready for its vote."), "signoffs.open", letter_id=letter_id)
+    letter_id = db.run(letter_supplements.begin, current_actor(), issue_id=issue_id)
+    return flash_and_redirect(
+        msg("The supplement is ready for its vote."), "signoffs.open", letter_id=letter_id
+    )
 
 
 @route(bp, "/issues/<issue_id>/name", Permission.name_withdraw, methods=("GET", "POST"))
 def withdraw_name(issue_id: str) -> ResponseReturnValue:
     """A member takes its name off the letter's public page."""
-    issue = db.read(service.issue, current_act(), issue_id=issue_id)
+    issue = db.read(service.issue, current_actor(), issue_id=issue_id)
     form = forms.NameForm().binds(issue_id)
     made = attempt(form, lambda: db.run(letter_supplements.withdraw_name, form.prove(), issue_id=issue_id))
     if isinstance(made, Undone):
@@ -56,4 +58,6 @@ def withdraw_name(issue_id: str) -> ResponseReturnValue:
             "correspondence/withdraw_name.html", issue=issue, form=form, problems=made.problems
         )
         return page, made.status
-    return done(say("Your company’s name is off the public page."), "letters.show", issue_id=issue_id)
+    return flash_and_redirect(
+        msg("Your company’s name is off the public page."), "letters.show", issue_id=issue_id
+    )

@@ -11,7 +11,7 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.dashboard import charts, exports, progress
 from portal.dashboard import filters as board_lines
@@ -23,9 +23,9 @@ from portal.dashboard.views.base import bp
 from portal.members import service as members
 from portal.signoffs.rounds import reminders
 from portal.web.access import route
-from portal.web.components.charts import Shown
+from portal.web.components.charts import ChartFigure
 from portal.web.components.table_view import listing
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 
 _STEPS = 40
 
@@ -33,7 +33,7 @@ _STEPS = 40
 @route(bp, "/campaigns/<campaign_id>/board", Permission.board_read)
 def board(campaign_id: str) -> ResponseReturnValue:
     """Who is where, what is missing for the quorum, what is overdue."""
-    act = current_act()
+    act = current_actor()
     found = db.read(progress.board, act, campaign_id)
     table = listing(board_lines.spec(found, language()))
     heard = db.read(contacts, act, found) if board_lines.needs_contacts(table.wanted) else {}
@@ -41,19 +41,26 @@ def board(campaign_id: str) -> ResponseReturnValue:
     heard = heard or db.read(contacts, act, found, shown.rows)
     open_ = found.round is not None and found.round.takes_acts(act.at)
     return render_template(
-        "desk/board.html", board=found, lines=shown.rows, table=table.of(shown), words=PROGRESS_WORDS,
-        today=db.read(days.today, act, found), chart=_approvals(found, act),
-        answers=_answers(found) if open_ else {}, contacts=heard, rungs=board_lines.rungs,
+        "desk/board.html",
+        board=found,
+        lines=shown.rows,
+        table=table.of(shown),
+        words=PROGRESS_WORDS,
+        today=db.read(days.today, act, found),
+        chart=_approvals(found, act),
+        answers=_answers(found) if open_ else {},
+        contacts=heard,
+        rungs=board_lines.rungs,
         reminds=open_ and act.may(Permission.round_remind),
         upcoming=db.read(reminders.upcoming, act, round_id=found.round.id) if open_ and found.round else None,
         invitations=db.read(_invitations, act, found),
-    )  # fmt: skip
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/board.csv", Permission.board_read)
 def export(campaign_id: str) -> ResponseReturnValue:
     """The board's table as CSV: the lines that its address asks for, on all pages and in that order."""
-    act = current_act()
+    act = current_actor()
     found = db.read(progress.board, act, campaign_id)
     heard = db.read(contacts, act, found)
     spec = replace(board_lines.spec(found, language()), size=max(1, len(found.lines)))
@@ -72,13 +79,13 @@ def _answers(found: Board) -> Mapping[str, tuple[int, int]]:
     return {category: (roll[category] - missing[category], roll[category]) for category in order}
 
 
-def _invitations(session: Session, act: Act, found: Board) -> tuple[members.InvitationView, ...]:
+def _invitations(session: Session, act: Actor, found: Board) -> tuple[members.InvitationView, ...]:
     """The invitations that need somebody, of the members on the board."""
     asked = {line.member_id for line in found.lines}
     return tuple(one for one in members.invitation_tasks(session, act) if one.member_id in asked)
 
 
-def _approvals(found: Board, act: Act) -> Shown | None:
+def _approvals(found: Board, act: Actor) -> ChartFigure | None:
     """The board's picture; None before there is a vote."""
     if found.round is None or found.verdict is None:
         return None

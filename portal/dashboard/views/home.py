@@ -15,9 +15,9 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import AnswerForm
 from portal.campaigns.service import STAGE_WORDS
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import charts, exports, ical, progress
 from portal.dashboard import stats as gathered
@@ -29,7 +29,7 @@ from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
 from portal.members import service as members
 from portal.web.access import public, route
-from portal.web.context import current_act, signed_in
+from portal.web.context import current_actor, signed_in
 from portal.web.jinja.filters import plain
 from portal.works.formats.spreadsheet import csv_file
 
@@ -37,7 +37,7 @@ from portal.works.formats.spreadsheet import csv_file
 @public(bp, "/")
 def home() -> ResponseReturnValue:
     """The first page: a stranger's, a member's or the staff's."""
-    act = current_act()
+    act = current_actor()
     if not current_user.is_authenticated:
         published = db.read(lambda s, _a: letters.public_letters(s), act)
         return render_template("desk/stranger.html", letters=published[:5], form=VerifyForm())
@@ -50,36 +50,43 @@ def home() -> ResponseReturnValue:
     if act.is_staff:
         lines = [db.read(_today, act, one.id) for one in found]
         return render_template(
-            "desk/staff.html", lines=days.pressing_first(lines), stages=STAGE_WORDS,
-            elsewhere=db.read(days.elsewhere, act), invitations=invitations,
-        )  # fmt: skip
+            "desk/staff.html",
+            lines=days.pressing_first(lines),
+            stages=STAGE_WORDS,
+            elsewhere=db.read(days.elsewhere, act),
+            invitations=invitations,
+        )
     if len(found) == 1 and not invitations:
         return redirect(url_for("desk.campaign", campaign_id=found[0].id), 303)
     mine = [db.read(progress.steps, act, one.id) for one in found]
     return render_template("desk/member.html", steps=mine, tasks=_tasks, now=act.at, invitations=invitations)
 
 
-def _today(session: Session, act: Act, campaign_id: str) -> Today:
+def _today(session: Session, act: Actor, campaign_id: str) -> Today:
     return days.today(session, act, progress.situation(session, act, campaign_id))
 
 
 @route(bp, "/campaigns/<campaign_id>/steps", Permission.steps_read)
 def campaign(campaign_id: str) -> ResponseReturnValue:
     """A member's numbered steps in one campaign."""
-    act = current_act()
+    act = current_actor()
     steps = db.read(progress.steps, act, campaign_id)
     asked = steps.own.state == "invited" and campaigns.may_answer(act)
     tally = steps.ballot.tally if steps.ballot else None
     return render_template(
-        "desk/campaign.html", steps=steps, tasks=_tasks(steps), now=datetime.now(UTC),
-        standing=charts.standing(tally) if tally else None, answer_form=AnswerForm() if asked else None,
-    )  # fmt: skip
+        "desk/campaign.html",
+        steps=steps,
+        tasks=_tasks(steps),
+        now=datetime.now(UTC),
+        standing=charts.standing(tally) if tally else None,
+        answer_form=AnswerForm() if asked else None,
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/tables", Permission.board_read, methods=("POST",))
 def make_tables(campaign_id: str) -> ResponseReturnValue:
     """Have all tables of the campaign written."""
-    errand_id = db.run(exports.ask, current_act(), campaign_id=campaign_id)
+    errand_id = db.run(exports.ask, current_actor(), campaign_id=campaign_id)
     return redirect(url_for("errands.show", errand_id=errand_id), 303)
 
 
@@ -91,7 +98,7 @@ def _csv(rows: Iterable[Sequence[str | int]], name: str) -> Response:
 @route(bp, "/campaigns/<campaign_id>/figures", Permission.board_read)
 def figures(campaign_id: str) -> ResponseReturnValue:
     """The campaign in pictures, each with its figures as a table and as a file."""
-    act = current_act()
+    act = current_actor()
     found = db.read(gathered.gather, act, campaign_id)
     return render_template("desk/figures.html", figures=found, shown=charts.every(found, act.at))
 
@@ -99,7 +106,7 @@ def figures(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/figures/<name>.csv", Permission.board_read)
 def export_figures(campaign_id: str, name: str) -> ResponseReturnValue:
     """The figures behind one picture as CSV."""
-    act = current_act()
+    act = current_actor()
     shown = charts.every(db.read(gathered.gather, act, campaign_id), act.at).get(name)
     if shown is None:
         raise NotFound
@@ -109,7 +116,7 @@ def export_figures(campaign_id: str, name: str) -> ResponseReturnValue:
 @route(bp, "/calendar.ics", Permission.desk_open)
 def calendar() -> ResponseReturnValue:
     """The deadlines as they are now, for a calendar program (RFC 5545)."""
-    return Response(db.read(ical.deadlines, current_act()), mimetype="text/calendar")
+    return Response(db.read(ical.deadlines, current_actor()), mimetype="text/calendar")
 
 
 # --- what is to be done ---------------------------------------------------------------------------
@@ -126,14 +133,14 @@ def _tasks(steps: Steps) -> list[dict[str, Any]]:
     items: list[dict[str, Any]] = [
         _part_task(steps),
         {
-            "title": say("Give your works"),
+            "title": msg("Give your works"),
             "text": _works_text(steps),
             "state": "done" if submitted else ("now" if joined else "later"),
             "href": url_for("works.show", campaign_id=here) if joined else None,
-            "action": say("Open the works list") if joined else None,
+            "action": msg("Open the works list") if joined else None,
         },
         {
-            "title": say("Read the draft"),
+            "title": msg("Read the draft"),
             "text": _read_text(steps),
             "state": "done" if read else ("now" if joined and steps.revision else "later"),
             **_read_link(steps),
@@ -147,15 +154,15 @@ def _tasks(steps: Steps) -> list[dict[str, Any]]:
 def _part_task(steps: Steps) -> dict[str, Any]:
     """Whether the company takes part. A company that said no may think again; one that left may not."""
     state = steps.own.state.value
-    words: dict[str, tuple[Sentence, Sentence | None]] = {
-        "invited": (say("This commits your company to nothing yet."), say("Answer")),
-        "joined": (say("Your company takes part."), None),
-        "declined": (say("Your company does not take part. It can still join."), say("See or change")),
-        "left": (say("Your company has left this campaign."), None),
+    words: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
+        "invited": (msg("This commits your company to nothing yet."), msg("Answer")),
+        "joined": (msg("Your company takes part."), None),
+        "declined": (msg("Your company does not take part. It can still join."), msg("See or change")),
+        "left": (msg("Your company has left this campaign."), None),
     }
     text, action = words[state]
     return {
-        "title": say("Say whether your company takes part"),
+        "title": msg("Say whether your company takes part"),
         "text": text,
         "state": "now" if state == "invited" else "done",
         "href": url_for("campaigns.show", campaign_id=steps.campaign.id),
@@ -163,85 +170,85 @@ def _part_task(steps: Steps) -> dict[str, Any]:
     }
 
 
-def _works_text(steps: Steps) -> Sentence:
+def _works_text(steps: Steps) -> LazyMessage:
     if steps.submission is None:
-        return say("A table of the works for which you ask respect; CSV or XLSX.")
+        return msg("A table of the works for which you ask respect; CSV or XLSX.")
     if steps.submission.state == "returned":
-        return say("The secretariat has returned your list. Mend it and submit it again.")
+        return msg("The secretariat has returned your list. Mend it and submit it again.")
     if steps.claims:
-        return say_n(
+        return msg_plural(
             "%(n)s title also stands in another member’s list; say how it is owned.",
             "%(n)s titles also stand in another member’s list; say how they are owned.",
             steps.claims,
         )
-    return say_n("%(n)s work submitted.", "%(n)s works submitted.", steps.submission.count)
+    return msg_plural("%(n)s work submitted.", "%(n)s works submitted.", steps.submission.count)
 
 
 def _read_link(steps: Steps) -> dict[str, Any]:
     """To the latest revision; for a company that signed an earlier one, to what changed since then."""
     if steps.revision is None or steps.own.state != "joined":
-        return {"href": None, "action": say("Read")}
+        return {"href": None, "action": msg("Read")}
     here = steps.revision.id
     if steps.signed is None or steps.signed == here:
-        return {"href": url_for("drafting.revision", revision_id=here), "action": say("Read")}
+        return {"href": url_for("drafting.revision", revision_id=here), "action": msg("Read")}
     href = url_for("drafting.changes", revision_id=here, since=steps.signed)
-    return {"href": href, "action": say("Read what has changed since you signed")}
+    return {"href": href, "action": msg("Read what has changed since you signed")}
 
 
-def _read_text(steps: Steps) -> Sentence:
+def _read_text(steps: Steps) -> LazyMessage:
     if steps.own.state != "joined":
-        return say("Companies that take part read it here.")
+        return msg("Companies that take part read it here.")
     if steps.revision is None:
-        return say("There is no draft yet; you get a message when there is.")
+        return msg("There is no draft yet; you get a message when there is.")
     if steps.answered:
-        return say_n(
+        return msg_plural(
             "The secretariat has answered %(n)s comment of yours; you read the answer beside the passage.",
             "The secretariat has answered %(n)s comments of yours; you read the answers beside the passages.",
             steps.answered,
         )
-    return say("Revision %(n)s is the latest.", n=steps.revision.number)
+    return msg("Revision %(n)s is the latest.", n=steps.revision.number)
 
 
 def _sign_task(steps: Steps) -> dict[str, Any]:
     ballot = steps.ballot
-    task: dict[str, Any] = {"title": say("Sign off"), "state": "later", "href": None, "action": None}
+    task: dict[str, Any] = {"title": msg("Sign off"), "state": "later", "href": None, "action": None}
     if ballot is None:
-        return {**task, "text": say("You get a message when your company is asked to vote.")}
+        return {**task, "text": msg("You get a message when your company is asked to vote.")}
     href = url_for("signoffs.sign", round_id=ballot.round.id)
     if ballot.round.sent_back:
-        text = say("The letter is back in drafting. Your company is asked again when there is a new vote.")
-        return {**task, "href": href, "action": say("Look"), "text": text}
+        text = msg("The letter is back in drafting. Your company is asked again when there is a new vote.")
+        return {**task, "href": href, "action": msg("Look"), "text": text}
     if ballot.answered or (ballot.stands is not None and not ballot.round.takes_acts(datetime.now(UTC))):
         return {
             **task,
             "state": "done",
             "href": href,
-            "action": say("See or change") if ballot.round.takes_acts(datetime.now(UTC)) else say("Look"),
-            "text": say("Your company has answered."),
+            "action": msg("See or change") if ballot.round.takes_acts(datetime.now(UTC)) else msg("Look"),
+            "text": msg("Your company has answered."),
         }
     if ballot.round.takes_acts(datetime.now(UTC)):
-        text = say("Open until %(date)s.", date=plain(ballot.round.deadline))
-        return {**task, "state": "now", "href": href, "action": say("Sign off"), "text": text}
+        text = msg("Open until %(date)s.", date=plain(ballot.round.deadline))
+        return {**task, "state": "now", "href": href, "action": msg("Sign off"), "text": text}
     return {
         **task,
         "href": url_for("signoffs.show", round_id=ballot.round.id),
-        "text": say("The vote is closed."),
+        "text": msg("The vote is closed."),
     }
 
 
 def _letter_task(steps: Steps) -> dict[str, Any]:
     task: dict[str, Any] = {
-        "title": say("Download the letter"),
+        "title": msg("Download the letter"),
         "state": "later",
         "href": None,
         "action": None,
     }
     if steps.issue is None or steps.issue.state == "reserved":
-        return {**task, "text": say("When the quorum is reached and the officers have countersigned.")}
+        return {**task, "text": msg("When the quorum is reached and the officers have countersigned.")}
     return {
         **task,
         "state": "done",
         "href": url_for("letters.show", issue_id=steps.issue.id),
-        "action": say("Download"),
-        "text": say("%(reference)s is issued.", reference=steps.issue.reference),
+        "action": msg("Download"),
+        "text": msg("%(reference)s is issued.", reference=steps.issue.reference),
     }

@@ -7,8 +7,8 @@ from flask.typing import ResponseReturnValue
 from wtforms import HiddenField
 
 from portal import db
-from portal.core.errors import Conflict, Invalid, Problem, ProofNeeded, TooMany
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, ProofNeeded, RateLimitExceeded, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard import member_merge
 from portal.dashboard.views.base import bp
@@ -16,12 +16,12 @@ from portal.identity.views.base import keep_problems
 from portal.members import service as members
 from portal.members.views.affiliates import looked_for
 from portal.web.access import route
-from portal.web.context import current_act
-from portal.web.forms import ProofForm
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.forms import StepUpForm
+from portal.web.responses import flash_and_redirect
 
 
-class MergeForm(ProofForm):
+class MergeForm(StepUpForm):
     """Which entry goes, and the digest of what was shown about it."""
 
     permission = Permission.member_merge
@@ -32,7 +32,7 @@ class MergeForm(ProofForm):
 @route(bp, "/members/<member_id>/merge", Permission.member_merge, methods=["GET", "POST"])
 def merge(member_id: str) -> ResponseReturnValue:
     """Choose the other entry, look at what merging would do, confirm."""
-    act = current_act()
+    act = current_actor()
     view = db.read(members.get_member, act, member_id=member_id)
     twin_id = request.form.get("twin", "") or request.args.get("twin", "")
     if not twin_id:
@@ -42,7 +42,7 @@ def merge(member_id: str) -> ResponseReturnValue:
     plan = db.read(member_merge.plan, act, kept_id=member_id, twin_id=twin_id)
     form = MergeForm()
     form.binds(member_id, twin_id, form.shown.data or plan.digest)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             db.run(
@@ -52,13 +52,15 @@ def merge(member_id: str) -> ResponseReturnValue:
                 twin_id=twin_id,
                 shown=form.shown.data or "",
             )
-        except Invalid as error:
+        except ValidationError as error:
             problems = keep_problems(form, error)
-        except (Conflict, ProofNeeded, TooMany) as error:
-            problems = (Problem("", error.sentence),)
+        except (Conflict, ProofNeeded, RateLimitExceeded) as error:
+            problems = (FieldError("", error.sentence),)
         else:
-            return done(say("The two entries are one now."), "members.show", member_id=member_id)
-    plan = db.read(member_merge.plan, current_act(), kept_id=member_id, twin_id=twin_id)
+            return flash_and_redirect(
+                msg("The two entries are one now."), "members.show", member_id=member_id
+            )
+    plan = db.read(member_merge.plan, current_actor(), kept_id=member_id, twin_id=twin_id)
     form.twin.data, form.shown.data = twin_id, plan.digest
     form.binds(member_id, twin_id, plan.digest)
     page = render_template("desk/merge.html", member=view, plan=plan, form=form, problems=problems)

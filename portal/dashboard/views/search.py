@@ -7,7 +7,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns.service import STAGE_WORDS
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import Words
 from portal.core.permissions import Permission
 from portal.dashboard import search as dashboard_search
@@ -15,32 +15,32 @@ from portal.dashboard.views.base import bp
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.components import tables
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.parameters import whole_number
 from portal.works import service as works
 
 FEW_SUGGESTIONS = 8
-KIND_WORDS: dict[dashboard_search.Kind, Sentence] = {
-    dashboard_search.Kind.campaigns: say("Campaigns"),
-    dashboard_search.Kind.letters: say("Letters"),
-    dashboard_search.Kind.members: say("Members"),
-    dashboard_search.Kind.people: say("People"),
-    dashboard_search.Kind.works: say("Works"),
-    dashboard_search.Kind.exhibits: say("Exhibits"),
+KIND_WORDS: dict[dashboard_search.Kind, LazyMessage] = {
+    dashboard_search.Kind.campaigns: msg("Campaigns"),
+    dashboard_search.Kind.letters: msg("Letters"),
+    dashboard_search.Kind.members: msg("Members"),
+    dashboard_search.Kind.people: msg("People"),
+    dashboard_search.Kind.works: msg("Works"),
+    dashboard_search.Kind.exhibits: msg("Exhibits"),
 }
-ISSUE_WORDS: dict[str, tuple[Sentence, str]] = {
-    "reserved": (say("being sealed"), "wait"),
-    "sealed": (say("issued"), "good"),
-    "published": (say("published"), "good"),
-    "superseded": (say("superseded"), "plain"),
-    "withdrawn": (say("withdrawn"), "bad"),
+ISSUE_WORDS: dict[str, tuple[LazyMessage, str]] = {
+    "reserved": (msg("being sealed"), "wait"),
+    "sealed": (msg("issued"), "good"),
+    "published": (msg("published"), "good"),
+    "superseded": (msg("superseded"), "plain"),
+    "withdrawn": (msg("withdrawn"), "bad"),
 }
 
 
 @route(bp, "/search", Permission.search_use)
 def search() -> ResponseReturnValue:
     """What the acting person may see of whatever has the text in it; all kinds, or a page of one."""
-    act, text = current_act(), request.args.get("q", "").strip()
+    act, text = current_actor(), request.args.get("q", "").strip()
     kind = next((one for one in dashboard_search.Kind if one == request.args.get("kind")), None)
     why = dashboard_search.trouble(text) if text else None
     page = whole_number("page", 1, most=1_000)
@@ -50,15 +50,21 @@ def search() -> ResponseReturnValue:
     found = next((one.found for one in results.groups), 0) if results else 0
     _page, pages, _first = tables.cut(found, page, dashboard_search.PAGE)
     return render_template(
-        "desk/search.html", text=text[: dashboard_search.LONGEST], why=why, results=results, kind=kind,
-        page=min(page, pages), pages=pages, **_words(),
-    ), 422 if why else 200  # fmt: skip
+        "desk/search.html",
+        text=text[: dashboard_search.LONGEST],
+        why=why,
+        results=results,
+        kind=kind,
+        page=min(page, pages),
+        pages=pages,
+        **_words(),
+    ), 422 if why else 200
 
 
 @route(bp, "/search/suggest", Permission.search_use)
 def suggest() -> ResponseReturnValue:
     """A few hits as a plain list: alone for a script that asks for a part of a page, else as a page."""
-    act, text = current_act(), request.args.get("q", "").strip()
+    act, text = current_actor(), request.args.get("q", "").strip()
     hits: list[tuple[dashboard_search.Group, object]] = []
     words: Words = ()
     if text and dashboard_search.trouble(text) is None:
@@ -73,6 +79,11 @@ def suggest() -> ResponseReturnValue:
 
 def _words() -> dict[str, object]:
     return {
-        "kinds": KIND_WORDS, "stages": STAGE_WORDS, "issue_words": ISSUE_WORDS, "few": dashboard_search.FEW,
-        "work_kinds": works.KIND_WORDS, "roles": members.ROLE_WORDS, "is_staff": current_act().is_staff,
-    }  # fmt: skip
+        "kinds": KIND_WORDS,
+        "stages": STAGE_WORDS,
+        "issue_words": ISSUE_WORDS,
+        "few": dashboard_search.FEW,
+        "work_kinds": works.KIND_WORDS,
+        "roles": members.ROLE_WORDS,
+        "is_staff": current_actor().is_staff,
+    }

@@ -12,10 +12,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say, say_n
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting.antitrust.screening import Concern, Finding, from_json, touched
@@ -67,7 +67,7 @@ class HoldView:
 
 
 def hold(
-    session: Session, act: Act, *, kind: str, thing_id: str, campaign_id: str, text: str, language: str
+    session: Session, act: Actor, *, kind: str, thing_id: str, campaign_id: str, text: str, language: str
 ) -> HoldView | None:
     """Have counsel look at *text* where it could touch competition law; None where it is clear.
 
@@ -133,7 +133,7 @@ def require_clear(session: Session, letter_id: str, document: Document) -> None:
     stopped = [text for text in found if text not in decided or not decided[text].is_clear]
     if stopped:
         raise Conflict(
-            say_n(
+            msg_plural(
                 "%(n)s passage could touch competition law. Counsel clears it before members read it.",
                 "%(n)s passages could touch competition law. Counsel clears them before members read them.",
                 len(stopped),
@@ -141,9 +141,9 @@ def require_clear(session: Session, letter_id: str, document: Document) -> None:
         )
 
 
-def holds(session: Session, act: Act, *, campaign_id: str) -> tuple[HoldView, ...]:
+def holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
     """All words of a campaign that wait or were decided on: first what waits, the oldest first."""
-    require(act, Permission.comment_moderate)
+    require_permission(act, Permission.comment_moderate)
     rows = session.scalars(
         sa.select(WordingHold)
         .where(WordingHold.campaign_id == campaign_id)
@@ -152,38 +152,38 @@ def holds(session: Session, act: Act, *, campaign_id: str) -> tuple[HoldView, ..
     return tuple(sorted((_view(row) for row in rows), key=lambda one: one.decision is not None))
 
 
-def waiting(session: Session, act: Act, *, campaign_id: str) -> tuple[HoldView, ...]:
+def waiting(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
     """The words of a campaign that wait for counsel, the oldest first."""
     return tuple(one for one in holds(session, act, campaign_id=campaign_id) if one.decision is None)
 
 
-@db.once
+@db.cached_query
 def count_waiting(session: Session, campaign_id: str) -> int:
     """How many texts of a campaign wait for counsel (no access check)."""
     waiting_ = sa.and_(WordingHold.campaign_id == campaign_id, WordingHold.decision.is_(None))
     return session.scalar(sa.select(sa.func.count()).select_from(WordingHold).where(waiting_)) or 0
 
 
-def get(session: Session, act: Act, *, hold_id: str) -> HoldView:
+def get(session: Session, act: Actor, *, hold_id: str) -> HoldView:
     """One text that waits or was decided on. Raises `NotFound`."""
-    require(act, Permission.comment_moderate)
+    require_permission(act, Permission.comment_moderate)
     row = session.get(WordingHold, hold_id)
     if row is None:
         raise NotFound
     return _view(row)
 
 
-def decide(session: Session, act: Act, *, hold_id: str, clear: bool, reason: str) -> HoldView:
+def decide(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: str) -> HoldView:
     """Counsel clears or refuses the words, with a reason; a later decision replaces an earlier one.
 
-    Raises `NotFound`, and `Invalid` without a reason.
+    Raises `NotFound`, and `ValidationError` without a reason.
     """
-    require(act, Permission.wording_clear)
+    require_permission(act, Permission.wording_clear)
     row = db.lock(session, WordingHold, hold_id)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
-        raise Invalid(
-            [Problem("reason", say("Give a reason, in at most %(most)s characters.", most=MAX_REASON))]
+        raise ValidationError(
+            [FieldError("reason", msg("Give a reason, in at most %(most)s characters.", most=MAX_REASON))]
         )
     row.decision = WordingDecision.cleared if clear else WordingDecision.refused
     row.decided_at, row.decided_by, row.decided_by_name = act.at, act.person_id, act.person_name

@@ -16,7 +16,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 FILE: Final = Path(__file__).resolve().with_suffix(".toml")
 _PLAINER: Final = {"’": "'", "‘": "'", "‐": "-", "‑": "-", "–": "-", "—": "-"}
@@ -33,13 +33,13 @@ class Concern(StrEnum):
     exchange = "exchange"
 
 
-MEANINGS: Final[Mapping[Concern, Sentence]] = {
-    Concern.prices: say("agreeing on prices or rates"),
-    Concern.terms: say("agreeing on terms of business"),
-    Concern.boycott: say("a boycott"),
-    Concern.refusal: say("refusing together to license or to deal"),
-    Concern.sharing: say("sharing markets or customers"),
-    Concern.exchange: say("telling competitors what each keeps to itself"),
+MEANINGS: Final[Mapping[Concern, LazyMessage]] = {
+    Concern.prices: msg("agreeing on prices or rates"),
+    Concern.terms: msg("agreeing on terms of business"),
+    Concern.boycott: msg("a boycott"),
+    Concern.refusal: msg("refusing together to license or to deal"),
+    Concern.sharing: msg("sharing markets or customers"),
+    Concern.exchange: msg("telling competitors what each keeps to itself"),
 }
 
 

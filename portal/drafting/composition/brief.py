@@ -13,8 +13,8 @@ from datetime import UTC, date, datetime
 from enum import StrEnum
 from typing import Any, Final, TypeVar
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.drafting.composition.brief_parser import Reader, Text, parse_toml, place_in
 from portal.drafting.text.document import LANGUAGE
 
@@ -205,14 +205,14 @@ def _plain(value: object) -> Any:
 def read_toml(data: bytes, name: str = "brief.toml") -> Brief:
     """The brief in the bytes of a TOML file (UTF-8); *name* is used in messages.
 
-    Raises `Invalid`; each problem's ``where`` names file, line where known, and field.
+    Raises `ValidationError`; each problem's ``where`` names file, line where known, and field.
     """
     text, value = parse_toml(data, name, MAX_BYTES)
     try:
         return from_json(value)
-    except Invalid as error:
-        raise Invalid(
-            [Problem(place_in(text, name, str(one.where)), one.sentence) for one in error.problems]
+    except ValidationError as error:
+        raise ValidationError(
+            [FieldError(place_in(text, name, str(one.where)), one.sentence) for one in error.problems]
         ) from error
 
 
@@ -222,11 +222,11 @@ def read_toml(data: bytes, name: str = "brief.toml") -> Brief:
 def from_json(value: Mapping[str, Any]) -> Brief:
     """The brief of a JSON (or parsed TOML) value.
 
-    Raises `Invalid` with every problem; ``where`` is the field, as in ``demands[2].deadline``.
+    Raises `ValidationError` with every problem; ``where`` is the field, as in ``demands[2].deadline``.
     """
     reader = Reader(_languages(value.get("languages")))
     if value.get("format") != FORMAT:
-        reader.refuse("format", say("The format must be “%(format)s”.", format=FORMAT))
+        reader.refuse("format", msg("The format must be “%(format)s”.", format=FORMAT))
     reader.known(value, "", {"format", "jurisdiction", *Brief.__dataclass_fields__})
     exhibits = tuple(
         _exhibit(reader, one, n) for n, one in enumerate(reader.tables(value, "exhibits", least=0), 1)
@@ -258,19 +258,21 @@ def from_json(value: Mapping[str, Any]) -> Brief:
         translation=_choice_if_any(reader, value, "translation", Translation),
     )
     if reader.problems:
-        raise Invalid(reader.problems)
+        raise ValidationError(reader.problems)
     return brief
 
 
 def _languages(value: object) -> tuple[str, ...]:
-    """The letter's languages. Without them nothing else can be read, so this raises `Invalid` at once."""
+    """The letter's languages. Without them nothing else can be read, so this raises `ValidationError` at once."""
     if (
         not isinstance(value, list)
         or not value
         or any(not isinstance(one, str) or not LANGUAGE.fullmatch(one) for one in value)
         or len(set(value)) != len(value)
     ):
-        raise Invalid([Problem("languages", say('List the letter’s languages, as in ["en", "ja"].'))])
+        raise ValidationError(
+            [FieldError("languages", msg('List the letter’s languages, as in ["en", "ja"].'))]
+        )
     return tuple(value)
 
 
@@ -279,12 +281,12 @@ def _jurisdictions(reader: Reader, value: Mapping[str, Any]) -> tuple[str, ...]:
     if "jurisdictions" not in value:
         return (reader.choice(value, "jurisdiction", "jurisdiction", JURISDICTIONS),)
     if "jurisdiction" in value:
-        reader.refuse("jurisdiction", say("Give “jurisdiction” or “jurisdictions”, not both."))
+        reader.refuse("jurisdiction", msg("Give “jurisdiction” or “jurisdictions”, not both."))
     found = reader.words(value, "jurisdictions", "jurisdictions")
     if not found or len(set(found)) != len(found) or not set(found) <= set(JURISDICTIONS):
         reader.refuse(
             "jurisdictions",
-            say("Choose at least one of these, each once: %(names)s.", names=", ".join(JURISDICTIONS)),
+            msg("Choose at least one of these, each once: %(names)s.", names=", ".join(JURISDICTIONS)),
         )
     return found or JURISDICTIONS[:1]
 
@@ -304,14 +306,14 @@ def _coalition(reader: Reader, value: Mapping[str, Any]) -> Coalition:
     reader.known(one, "coalition.", {"categories", "flagships"})
     categories = one.get("categories", False)
     if not isinstance(categories, bool):
-        reader.refuse("coalition.categories", say("This must be true or false."))
+        reader.refuse("coalition.categories", msg("This must be true or false."))
     flagships = []
     for n, ship in enumerate(reader.tables(one, "flagships", least=0, within="coalition."), 1):
         where = f"coalition.flagships[{n}]"
         reader.known(ship, f"{where}.", {"member", "works"})
         member = reader.line(ship, "member", f"{where}.member")
         if member is None:
-            reader.refuse(f"{where}.member", say("Say which member it is, by any of its names."))
+            reader.refuse(f"{where}.member", msg("Say which member it is, by any of its names."))
         flagships.append(Flagship(member or "", reader.words(ship, "works", f"{where}.works")))
     return Coalition(categories is True, tuple(flagships))
 
@@ -328,7 +330,7 @@ def _addressee(reader: Reader, value: Mapping[str, Any]) -> Addressee:
         )
     language = reader.line(value, "language", "addressee.language")
     if language is not None and not LANGUAGE.fullmatch(language):
-        reader.refuse("addressee.language", say("A language is written like en or ja."))
+        reader.refuse("addressee.language", msg("A language is written like en or ja."))
     return Addressee(
         names=reader.text(value, "names", "addressee.names", most=200),
         office=reader.text_if_any(value, "office", "addressee.office", most=200),
@@ -343,7 +345,7 @@ def _product(reader: Reader, value: Mapping[str, Any]) -> Product:
     reader.known(value, "product.", set(Product.__dataclass_fields__))
     launched = reader.day(value, "launched", "product.launched")
     if launched is None:
-        reader.refuse("product.launched", say("The day of the release is missing."))
+        reader.refuse("product.launched", msg("The day of the release is missing."))
     return Product(
         names=reader.text(value, "names", "product.names", most=200),
         kind=reader.text(value, "kind", "product.kind", most=200),
@@ -359,15 +361,15 @@ def _fact(reader: Reader, value: Mapping[str, Any], n: int, known: set[int]) -> 
     basis = Basis(reader.choice(value, "basis", f"{where}.basis", tuple(Basis)))
     exhibits = value.get("exhibits", [])
     if not isinstance(exhibits, list) or any(not isinstance(one, int) for one in exhibits):
-        reader.refuse(f"{where}.exhibits", say("List the numbers of the exhibits, as in [1, 2]."))
+        reader.refuse(f"{where}.exhibits", msg("List the numbers of the exhibits, as in [1, 2]."))
         exhibits = []
     for number in exhibits:
         if number not in known:
-            reader.refuse(f"{where}.exhibits", say("There is no exhibit %(n)s in this brief.", n=number))
+            reader.refuse(f"{where}.exhibits", msg("There is no exhibit %(n)s in this brief.", n=number))
     if basis is Basis.observed and not exhibits:
         reader.refuse(
             f"{where}.exhibits",
-            say("What was observed needs an exhibit. Without one, say that the members believe it."),
+            msg("What was observed needs an exhibit. Without one, say that the members believe it."),
         )
     return Fact(reader.text(value, "text", f"{where}.text"), basis, tuple(exhibits))
 
@@ -377,11 +379,11 @@ def _exhibit(reader: Reader, value: Mapping[str, Any], n: int) -> BriefExhibit:
     reader.known(value, f"{where}.", set(BriefExhibit.__dataclass_fields__))
     if value.get("number") != n:
         reader.refuse(
-            f"{where}.number", say("The exhibits are numbered 1, 2, 3 …; here %(n)s is expected.", n=n)
+            f"{where}.number", msg("The exhibits are numbered 1, 2, 3 …; here %(n)s is expected.", n=n)
         )
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):
-        reader.refuse(f"{where}.sha256", say("This is not a digest like sha256:0123…"))
+        reader.refuse(f"{where}.sha256", msg("This is not a digest like sha256:0123…"))
     return BriefExhibit(
         number=n,
         title=reader.text(value, "title", f"{where}.title", most=200),
@@ -401,5 +403,5 @@ def _demand(reader: Reader, value: Mapping[str, Any], n: int) -> Demand:
     clause = reader.line(value, "clause", f"{where}.clause")
     text = reader.text_if_any(value, "text", f"{where}.text")
     if (clause is None) == ("text" not in value):
-        reader.refuse(where, say("A demand names a clause or has its own text, one of the two."))
+        reader.refuse(where, msg("A demand names a clause or has its own text, one of the two."))
     return Demand(clause, text, reader.day(value, "deadline", f"{where}.deadline"))

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from datetime import date, datetime
 from typing import Any
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.parsing import instant_of
 from portal.drafting.text.document import check_text
 
@@ -19,21 +19,27 @@ Text = Mapping[str, str]
 
 
 def parse_toml(data: bytes, name: str, max_bytes: int) -> tuple[str, dict[str, Any]]:
-    """The text and the value of a TOML file (UTF-8). Raises `Invalid` with file and line."""
+    """The text and the value of a TOML file (UTF-8). Raises `ValidationError` with file and line."""
     if len(data) > max_bytes:
-        raise Invalid([Problem(name, say("The file has more than %(most)s bytes.", most=max_bytes))])
+        raise ValidationError(
+            [FieldError(name, msg("The file has more than %(most)s bytes.", most=max_bytes))]
+        )
     try:
         text = data.decode("utf-8-sig")
     except UnicodeDecodeError as error:
         line = data[: error.start].count(b"\n") + 1
-        raise Invalid([Problem(f"{name}, line {line}", say("The file is not UTF-8 text."))]) from error
+        raise ValidationError(
+            [FieldError(f"{name}, line {line}", msg("The file is not UTF-8 text."))]
+        ) from error
     try:
         return text, tomllib.loads(text)
     except (ValueError, RecursionError) as error:  # a number may have more digits than Python reads
         told = "nested too deep" if isinstance(error, RecursionError) else str(error)
         found = re.search(r"line (\d+)", told)
         where = f"{name}, line {found.group(1)}" if found else name
-        raise Invalid([Problem(where, say("This is not valid TOML: %(error)s", error=told))]) from error
+        raise ValidationError(
+            [FieldError(where, msg("This is not valid TOML: %(error)s", error=told))]
+        ) from error
 
 
 def place_in(text: str, name: str, path: str) -> str:
@@ -78,16 +84,16 @@ class Reader:
 
     def __init__(self, languages: tuple[str, ...]) -> None:
         self.languages = languages
-        self.problems: list[Problem] = []
+        self.problems: list[FieldError] = []
 
-    def refuse(self, where: str, sentence: Sentence) -> None:
-        self.problems.append(Problem(where, sentence))
+    def refuse(self, where: str, sentence: LazyMessage) -> None:
+        self.problems.append(FieldError(where, sentence))
 
     def table(self, value: Mapping[str, Any], key: str, where: str) -> Mapping[str, Any]:
         one = value.get(key)
         if isinstance(one, Mapping):
             return one
-        self.refuse(where, say("This part is missing."))
+        self.refuse(where, msg("This part is missing."))
         return {}
 
     def tables(
@@ -95,10 +101,10 @@ class Reader:
     ) -> list[Mapping[str, Any]]:
         many, where = value.get(key, []), f"{within}{key}"
         if not isinstance(many, list) or not all(isinstance(one, Mapping) for one in many):
-            self.refuse(where, say("This must be a list; write [[%(key)s]] before each entry.", key=where))
+            self.refuse(where, msg("This must be a list; write [[%(key)s]] before each entry.", key=where))
             return []
         if len(many) < least:
-            self.refuse(where, say("At least one is needed."))
+            self.refuse(where, msg("At least one is needed."))
         return many
 
     def words(self, value: Mapping[str, Any], key: str, where: str) -> tuple[str, ...]:
@@ -106,7 +112,7 @@ class Reader:
         if not isinstance(many, list) or any(
             not isinstance(one, str) or check_text(one, 200) for one in many
         ):
-            self.refuse(where, say('This must be a list of short texts, as in ["opt-out"].'))
+            self.refuse(where, msg('This must be a list of short texts, as in ["opt-out"].'))
             return ()
         return tuple(many)
 
@@ -116,26 +122,26 @@ class Reader:
         given = value.get("address", {})
         for language, lines in given.items() if isinstance(given, Mapping) else ():
             if language not in self.languages:
-                self.refuse(f"{where}.{language}", say("This is not a language of the letter."))
+                self.refuse(f"{where}.{language}", msg("This is not a language of the letter."))
             elif not isinstance(lines, list) or any(
                 not isinstance(line, str) or check_text(line, 200) for line in lines
             ):
-                self.refuse(f"{where}.{language}", say("Give the address as a list of lines."))
+                self.refuse(f"{where}.{language}", msg("Give the address as a list of lines."))
             elif lines:
                 address[language] = tuple(lines)
         if not address:
-            self.refuse(where, say("Give the address in at least one language."))
+            self.refuse(where, msg("Give the address in at least one language."))
         return address
 
     def known(self, value: Mapping[str, Any], where: str, names: set[str]) -> None:
         for key in value:
             if key not in names:
-                self.refuse(f"{where}{key}", say("There is no such field; check the spelling."))
+                self.refuse(f"{where}{key}", msg("There is no such field; check the spelling."))
 
     def text(self, value: Mapping[str, Any], key: str, where: str, *, most: int = 2_000) -> Text:
         one = self.text_if_any(value, key, where, most=most)
         if one is None:
-            self.refuse(where, say("This text is missing."))
+            self.refuse(where, msg("This text is missing."))
             return dict.fromkeys(self.languages, "")
         return one
 
@@ -146,13 +152,13 @@ class Reader:
         if one is None:
             return None
         if not isinstance(one, Mapping):
-            self.refuse(where, say('Give it once a language: { en = "…", ja = "…" }.'))
+            self.refuse(where, msg('Give it once a language: { en = "…", ja = "…" }.'))
             return None
         result = {}
         for language in self.languages:
             text = one.get(language)
             wrong = (
-                say("The text in “%(language)s” is missing.", language=language)
+                msg("The text in “%(language)s” is missing.", language=language)
                 if not isinstance(text, str)
                 else check_text(text, most)
             )
@@ -172,7 +178,7 @@ class Reader:
             except ValueError:
                 pass
         if one is not None:
-            self.refuse(where, say("This is not a date like 2026-12-18."))
+            self.refuse(where, msg("This is not a date like 2026-12-18."))
         return None
 
     def instant(self, value: Mapping[str, Any], key: str, where: str) -> datetime | None:
@@ -180,14 +186,14 @@ class Reader:
         at = instant_of(one) if isinstance(one, str | datetime) else None
         if at is not None:
             return at
-        self.refuse(where, say("This is not a time with its zone, like 2026-10-01T03:04:05Z."))
+        self.refuse(where, msg("This is not a time with its zone, like 2026-10-01T03:04:05Z."))
         return None
 
     def line(self, value: Mapping[str, Any], key: str, where: str) -> str | None:
         one = value.get(key)
         if one is None:
             return None
-        wrong = check_text(one, 2_000) if isinstance(one, str) else say("This must be a text.")
+        wrong = check_text(one, 2_000) if isinstance(one, str) else msg("This must be a text.")
         if wrong is not None:
             self.refuse(where, wrong)
         return str(one)
@@ -196,5 +202,5 @@ class Reader:
         one = value.get(key)
         if isinstance(one, str) and one in names:
             return one
-        self.refuse(where, say("This must be one of: %(names)s.", names=", ".join(names)))
+        self.refuse(where, msg("This must be one of: %(names)s.", names=", ".join(names)))
         return names[0]

@@ -19,7 +19,7 @@ from typing import Final
 
 from portal.core.digest import digest_of
 from portal.core.i18n.dates import on as day_on
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Tone
 
 FOLDER: Final = Path(__file__).resolve().parent / "clause_files"
@@ -119,14 +119,14 @@ class Clause:
         return self.notes.get(language, {}).get(name, english)
 
 
-def usable(clause: Clause, on: date) -> Sentence | None:
+def usable(clause: Clause, on: date) -> LazyMessage | None:
     """Why a letter of the day *on* may not have *clause*; None where it may."""
     if clause.state is State.unverified:
-        return say("Nobody has verified this clause against its source, and counsel has not released it.")
+        return msg("Nobody has verified this clause against its source, and counsel has not released it.")
     if clause.valid_from is not None and on < clause.valid_from:
-        return say("This clause holds only from %(day)s on.", day=day_on(clause.valid_from))
+        return msg("This clause holds only from %(day)s on.", day=day_on(clause.valid_from))
     if clause.valid_until is not None and on > clause.valid_until:
-        return say(
+        return msg(
             "This clause held until %(day)s and has to be looked at again.", day=day_on(clause.valid_until)
         )
     return None

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import Any, Final
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg, text_in
 from portal.drafting.composition.brief import Basis, Brief, Demand, Fact
 from portal.drafting.composition.clauses import SLOT, Clause, Purpose, chosen, library, usable
 from portal.drafting.composition.headings import heading
@@ -21,19 +21,29 @@ from portal.drafting.text.document import Block, BlockKind, Document, Section, c
 from portal.drafting.text.markup import escaped
 
 MONTHS: Final = (
-    "January", "February", "March", "April", "May", "June",
-    "July", "August", "September", "October", "November", "December",
-)  # fmt: skip
+    "January",
+    "February",
+    "March",
+    "April",
+    "May",
+    "June",
+    "July",
+    "August",
+    "September",
+    "October",
+    "November",
+    "December",
+)
 PUBLIC: Final = "any-publication-"
 """The passage that tells the addressee what goes public is this and `portal.drafting.composition.brief.Publication`."""
-ARGUMENTS: Final[Mapping[str, Sentence]] = {
-    "opt-out": say("Rightholders can ask for exclusion afterwards (opt-out)"),
-    "publicly-available": say("The works are publicly available on the internet"),
-    "style": say("It is only a style, and style is free"),
-    "user-responsibility": say("The user who writes the prompt is responsible"),
-    "trained-elsewhere": say("The training took place in another country"),
-    "research-exception": say("The training data was collected for research"),
-    "fair-use": say("Training is fair use"),
+ARGUMENTS: Final[Mapping[str, LazyMessage]] = {
+    "opt-out": msg("Rightholders can ask for exclusion afterwards (opt-out)"),
+    "publicly-available": msg("The works are publicly available on the internet"),
+    "style": msg("It is only a style, and style is free"),
+    "user-responsibility": msg("The user who writes the prompt is responsible"),
+    "trained-elsewhere": msg("The training took place in another country"),
+    "research-exception": msg("The training data was collected for research"),
+    "fair-use": msg("Training is fair use"),
 }
 """What the other side may say, by the name that the ids of the answers have; see `argument_of`."""
 
@@ -54,7 +64,7 @@ def compose(
 ) -> Composition:
     """The draft of *brief*, as of the day *on*, for the association of these names (by language).
 
-    Without *clauses* it is made from those that ship with the portal. Raises `Invalid` where the library
+    Without *clauses* it is made from those that ship with the portal. Raises `ValidationError` where the library
     lacks a clause that is asked for, has it in not all of the letter's languages, where one may not be used
     on that day, or where two exclude each other.
     """
@@ -67,7 +77,7 @@ class _Composer:
     association: Mapping[str, str]
     clauses: tuple[Clause, ...]
     on: date
-    problems: list[Problem] = field(default_factory=list)
+    problems: list[FieldError] = field(default_factory=list)
     origins: dict[str, str] = field(default_factory=dict)
     used: dict[str, Clause] = field(default_factory=dict)
 
@@ -85,7 +95,7 @@ class _Composer:
         ]
         self.exclusions()
         if self.problems:
-            raise Invalid(self.problems)
+            raise ValidationError(self.problems)
         languages = self.brief.languages
         document = Document(
             languages=languages,
@@ -98,9 +108,9 @@ class _Composer:
         )
         return Composition(check(document), self.origins)
 
-    def refuse(self, where: str, sentence: Sentence) -> None:
+    def refuse(self, where: str, sentence: LazyMessage) -> None:
         """Say what is wrong, once: a clause may be used in several places."""
-        problem = Problem(where, sentence)
+        problem = FieldError(where, sentence)
         if problem not in self.problems:
             self.problems.append(problem)
 
@@ -129,12 +139,12 @@ class _Composer:
         result = {}
         for language in self.brief.languages:
             if language not in clause.text:
-                self.refuse(clause.id, say("This clause has no text in “%(language)s”.", language=language))
+                self.refuse(clause.id, msg("This clause has no text in “%(language)s”.", language=language))
                 continue
             slots = self.slots(language)
             for place in SLOT.findall(clause.text[language]):
                 if not slots[place]:
-                    self.refuse(place, say("The letter speaks of this; say it in the brief."))
+                    self.refuse(place, msg("The letter speaks of this; say it in the brief."))
             if marks:
                 slots = {place: escaped(words) for place, words in slots.items()}
             result[language] = _filled(clause.text[language], slots)
@@ -160,7 +170,7 @@ class _Composer:
                 if other in self.used[one].not_with and not (
                     one > other and one in self.used[other].not_with
                 ):
-                    self.refuse(one, say("This clause may not stand in one letter with “%(id)s”.", id=other))
+                    self.refuse(one, msg("This clause may not stand in one letter with “%(id)s”.", id=other))
 
     # --- the parts of the letter --------------------------------------------------------------------
 
@@ -175,7 +185,7 @@ class _Composer:
         if not found:
             self.refuse(
                 section,
-                say(
+                msg(
                     "The library has nothing for “%(purpose)s” under “%(jurisdiction)s” in this tone.",
                     purpose=purpose.value,
                     jurisdiction=under,
@@ -251,7 +261,7 @@ class _Composer:
             if not found:
                 self.refuse(
                     f"frames[{n}]",
-                    say(
+                    msg(
                         "The library has no answer to “%(argument)s” under the laws that the letter pleads.",
                         argument=ARGUMENTS.get(frame, frame),
                     ),
@@ -276,7 +286,7 @@ class _Composer:
                 return self.words(clause)
         self.refuse(
             f"demands[{number}].clause",
-            say(
+            msg(
                 "There is no demand “%(id)s” in the library; there are: %(known)s.",
                 id=demand.clause,
                 known=", ".join(clause.id for clause in known),

@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterator, Mapping
 from datetime import date
 from typing import Any, Final
 
-from portal.core.errors import Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import msg
 from portal.drafting.composition.brief import Tone
 from portal.drafting.composition.clauses import JURISDICTIONS, SLOT, Clause, Purpose, strange_places
 from portal.drafting.text.document import check_text
@@ -67,7 +67,7 @@ def from_json(value: Mapping[str, Any]) -> Clause:
     )
 
 
-def problems(clause: Clause, known: Collection[str]) -> tuple[Problem, ...]:
+def problems(clause: Clause, known: Collection[str]) -> tuple[FieldError, ...]:
     """Everything that keeps *clause* out of the library; *known* are the ids of the others.
 
     ``where`` is the clause's field, for the texts with the language behind it (``text_ja``).
@@ -75,55 +75,59 @@ def problems(clause: Clause, known: Collection[str]) -> tuple[Problem, ...]:
     return (*_identity(clause), *_words(clause), *_grounds(clause, known))
 
 
-def _identity(clause: Clause) -> Iterator[Problem]:
+def _identity(clause: Clause) -> Iterator[FieldError]:
     if not ID.fullmatch(clause.id) or len(clause.id) > MAX_ID:
-        yield Problem(
+        yield FieldError(
             "id",
-            say("Use small letters and digits in parts joined by hyphens, as in us-voice."),
+            msg("Use small letters and digits in parts joined by hyphens, as in us-voice."),
         )
     beginning = f"{clause.jurisdiction}-frame-"
     if clause.purpose is Purpose.frame and not clause.id.startswith(beginning):
-        yield Problem(
-            "id", say("The name of an answer to an argument begins with “%(words)s”.", words=beginning)
+        yield FieldError(
+            "id", msg("The name of an answer to an argument begins with “%(words)s”.", words=beginning)
         )
     if clause.jurisdiction not in JURISDICTIONS:
-        yield Problem("jurisdiction", say("This must be one of: %(names)s.", names=", ".join(JURISDICTIONS)))
+        yield FieldError(
+            "jurisdiction", msg("This must be one of: %(names)s.", names=", ".join(JURISDICTIONS))
+        )
     if not clause.tones:
-        yield Problem("tones", say("Choose at least one kind of letter."))
+        yield FieldError("tones", msg("Choose at least one kind of letter."))
 
 
-def _words(clause: Clause) -> Iterator[Problem]:
+def _words(clause: Clause) -> Iterator[FieldError]:
     if not clause.text:
-        yield Problem("text", say("Write the clause in at least one language."))
+        yield FieldError("text", msg("Write the clause in at least one language."))
     places = {frozenset(SLOT.findall(words)) for words in clause.text.values()}
     for language, words in clause.text.items():
         where = f"text_{language}"
         wrong = check_text(SLOT.sub("x", words), MAX_TEXT) or check_marks(words)
         if strange := strange_places(words):
-            wrong = say(
+            wrong = msg(
                 "These are no places that the portal can fill: %(places)s.", places=", ".join(strange)
             )
         elif wrong is None and len(places) > 1:
-            wrong = say("The places in braces must be the same in every language.")
+            wrong = msg("The places in braces must be the same in every language.")
         if wrong is not None:
-            yield Problem(where, wrong)
+            yield FieldError(where, wrong)
         for kept in clause.keep.get(language, ()):
             if kept not in words:
-                yield Problem(f"keep_{language}", say("“%(words)s” does not stand in the text.", words=kept))
+                yield FieldError(
+                    f"keep_{language}", msg("“%(words)s” does not stand in the text.", words=kept)
+                )
 
 
-def _grounds(clause: Clause, known: Collection[str]) -> Iterator[Problem]:
+def _grounds(clause: Clause, known: Collection[str]) -> Iterator[FieldError]:
     if clause.jurisdiction != "any" and not clause.citation:
-        yield Problem("citation", say("Name the provision or the judgment that the clause pleads."))
+        yield FieldError("citation", msg("Name the provision or the judgment that the clause pleads."))
     if clause.jurisdiction != "any" and not clause.source:
-        yield Problem("source", say("Say where the law was read, so that others can read it there."))
+        yield FieldError("source", msg("Say where the law was read, so that others can read it there."))
     if clause.source_url and not re.fullmatch(r"https?://[^\s<>\"]+", clause.source_url):
-        yield Problem("source_url", say("Write a web address that begins with https://."))
+        yield FieldError("source_url", msg("Write a web address that begins with https://."))
     for name in ("citation", "source", "source_url", "contested_by"):
         said = getattr(clause, name)
         if said and (wrong := check_text(said, MAX_NOTE)):
-            yield Problem(name, wrong)
+            yield FieldError(name, wrong)
     if clause.valid_from and clause.valid_until and clause.valid_until < clause.valid_from:
-        yield Problem("valid_until", say("The last day is before the first."))
+        yield FieldError("valid_until", msg("The last day is before the first."))
     for one in sorted(clause.not_with - set(known)):
-        yield Problem("not_with", say("There is no clause “%(id)s”.", id=one))
+        yield FieldError("not_with", msg("There is no clause “%(id)s”.", id=one))

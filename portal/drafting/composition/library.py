@@ -11,9 +11,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting.composition import custom_clauses
 from portal.drafting.composition.clauses import Clause, State, library
@@ -84,41 +84,43 @@ def clauses_now(session: Session) -> tuple[Clause, ...]:
     return tuple(entry.clause for entry in _entries(session))
 
 
-def entries(session: Session, act: Act) -> tuple[Entry, ...]:
+def entries(session: Session, act: Actor) -> tuple[Entry, ...]:
     """The whole library, by id."""
-    require(act, Permission.clause_read)
+    require_permission(act, Permission.clause_read)
     return _entries(session)
 
 
-def history(session: Session, act: Act, *, clause_id: str) -> History:
+def history(session: Session, act: Actor, *, clause_id: str) -> History:
     """One clause with its versions and what counsel decided. Raises `NotFound`."""
-    require(act, Permission.clause_read)
+    require_permission(act, Permission.clause_read)
     return _history(session, clause_id)
 
 
 # --- writing --------------------------------------------------------------------------------------
 
 
-def add_version(session: Session, act: Act, *, clause: Clause, after: int | None, note: str) -> None:
+def add_version(session: Session, act: Actor, *, clause: Clause, after: int | None, note: str) -> None:
     """A new clause (*after* None) or the next version of one, whose newest version on the screen was *after*.
 
-    Raises `Invalid` with all that is wrong, `Stale` if somebody else wrote a version meanwhile, `Conflict`
+    Raises `ValidationError` with all that is wrong, `StaleDataError` if somebody else wrote a version meanwhile, `Conflict`
     for a version that says nothing new.
     """
-    require(act, Permission.clause_edit)
+    require_permission(act, Permission.clause_edit)
     known = {entry.clause.id: entry for entry in _entries(session)}
     problems = [*custom_clauses.problems(clause, known), *_no_reason("note", note)]
     if after is None and clause.id in known:
-        problems.append(Problem("id", say("There is a clause with this name already.")))
+        problems.append(FieldError("id", msg("There is a clause with this name already.")))
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     number = 1
     if after is not None:
         newest = _history(session, clause.id).newest
         if newest.number != after:
-            raise Stale(say("Somebody else wrote a new version of this clause meanwhile. Read it first."))
+            raise StaleDataError(
+                msg("Somebody else wrote a new version of this clause meanwhile. Read it first.")
+            )
         if custom_clauses.as_json(newest.clause) == custom_clauses.as_json(clause):
-            raise Conflict(say("Nothing has changed since the newest version."))
+            raise Conflict(msg("Nothing has changed since the newest version."))
         number = after + 1
     session.add(
         ClauseVersion(
@@ -138,37 +140,37 @@ def add_version(session: Session, act: Act, *, clause: Clause, after: int | None
     )
 
 
-def release(session: Session, act: Act, *, clause_id: str, digest: str, reason: str) -> None:
+def release(session: Session, act: Actor, *, clause_id: str, digest: str, reason: str) -> None:
     """Counsel answers for the newest words of a clause, which are those with *digest* and no others.
 
-    Raises `Stale` if they are others by now, `Conflict` where there is nothing to release.
+    Raises `StaleDataError` if they are others by now, `Conflict` where there is nothing to release.
     """
     newest = _decided(session, act, clause_id, digest, reason)
     if newest.state is not State.unverified:
-        raise Conflict(say("Letters may have this clause already."))
+        raise Conflict(msg("Letters may have this clause already."))
     _decide(session, act, newest, ReleaseKind.released, reason)
 
 
-def withdraw_release(session: Session, act: Act, *, clause_id: str, digest: str, reason: str) -> None:
+def withdraw_release(session: Session, act: Actor, *, clause_id: str, digest: str, reason: str) -> None:
     """Take a release back: new letters cannot have these words; those that are published keep them."""
     newest = _decided(session, act, clause_id, digest, reason)
     if newest.state is not State.released:
-        raise Conflict(say("These words are not released."))
+        raise Conflict(msg("These words are not released."))
     _decide(session, act, newest, ReleaseKind.withdrawn, reason)
 
 
-def _decided(session: Session, act: Act, clause_id: str, digest: str, reason: str) -> Clause:
+def _decided(session: Session, act: Actor, clause_id: str, digest: str, reason: str) -> Clause:
     """The newest words of the clause, if they are those that counsel has read."""
-    require(act, Permission.clause_release)
+    require_permission(act, Permission.clause_release)
     newest = _history(session, clause_id).newest.clause
     if newest.digest != digest:
-        raise Stale(say("The clause has other words by now. Read them first."))
+        raise StaleDataError(msg("The clause has other words by now. Read them first."))
     if problems := _no_reason("reason", reason):
-        raise Invalid(problems)
+        raise ValidationError(problems)
     return newest
 
 
-def _decide(session: Session, act: Act, clause: Clause, kind: ReleaseKind, reason: str) -> None:
+def _decide(session: Session, act: Actor, clause: Clause, kind: ReleaseKind, reason: str) -> None:
     about = sa.and_(ClauseRelease.clause_id == clause.id, ClauseRelease.digest == clause.digest)
     earlier = session.scalar(sa.select(sa.func.max(ClauseRelease.number)).where(about))
     session.add(
@@ -187,11 +189,11 @@ def _decide(session: Session, act: Act, clause: Clause, kind: ReleaseKind, reaso
     log.append(session, act, f"drafting:clause:{kind.value}", clause.id, {"digest": clause.digest})
 
 
-def _no_reason(where: str, reason: str) -> list[Problem]:
+def _no_reason(where: str, reason: str) -> list[FieldError]:
     if 0 < len(reason.strip()) <= MAX_REASON:
         return []
-    asked: Sentence = say("Say why, in at most %(most)s characters.", most=MAX_REASON)
-    return [Problem(where, asked)]
+    asked: LazyMessage = msg("Say why, in at most %(most)s characters.", most=MAX_REASON)
+    return [FieldError(where, asked)]
 
 
 # --- inside ---------------------------------------------------------------------------------------

@@ -12,13 +12,13 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.drafting import service
 from portal.drafting.discussion.passages import Passages, passage
 from portal.drafting.discussion.policy import (
@@ -131,7 +131,7 @@ class ThreadView:
 
 def comment(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     revision_id: str,
     language: str,
@@ -144,9 +144,9 @@ def comment(
     """Say something about the passage at *place*, or about the words *quote* of it.
 
     An answer stands where the comment stands that it *answers*; place and quote are those of its thread.
-    Raises `Invalid`, and `NotFound` where there is no such passage or comment.
+    Raises `ValidationError`, and `NotFound` where there is no such passage or comment.
     """
-    require(act, Permission.comment_write)
+    require_permission(act, Permission.comment_write)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
     service.require_alive(letter)
@@ -178,20 +178,27 @@ def comment(
     return _comment(act, row, authors(session, act, [row], how)[row.id], held)
 
 
-def answer(session: Session, act: Act, *, comment_id: str, text: str, audience: Audience) -> CommentView:
+def answer(session: Session, act: Actor, *, comment_id: str, text: str, audience: Audience) -> CommentView:
     """Answer a comment; read by nobody who may not read that comment."""
-    require(act, Permission.comment_write)
+    require_permission(act, Permission.comment_write)
     asked = session.get(Comment, comment_id)
     if asked is None:
         raise NotFound
     return comment(
-        session, act, revision_id=asked.revision_id, language=asked.language, quote=asked.quote, text=text,
-        place=(asked.section_id, asked.block_id), audience=audience, answers=comment_id,
-    )  # fmt: skip
+        session,
+        act,
+        revision_id=asked.revision_id,
+        language=asked.language,
+        quote=asked.quote,
+        text=text,
+        place=(asked.section_id, asked.block_id),
+        audience=audience,
+        answers=comment_id,
+    )
 
 
 def _answered(
-    session: Session, act: Act, letter: LetterView, how: Rules, answers: str | None
+    session: Session, act: Actor, letter: LetterView, how: Rules, answers: str | None
 ) -> Comment | None:
     """The comment that is answered, if the act may read it."""
     if answers is None:
@@ -205,12 +212,12 @@ def _answered(
 def _check_quote(quote: str, source: str) -> None:
     """The words meant stand in the passage, as it is written or as it is read."""
     if quote not in source and not any(quote in one.text for one in markup.spans(source)):
-        raise Invalid([Problem("quote", say("These words do not stand in the passage."))])
+        raise ValidationError([FieldError("quote", msg("These words do not stand in the passage."))])
 
 
-def withdraw(session: Session, act: Act, *, comment_id: str) -> None:
+def withdraw(session: Session, act: Actor, *, comment_id: str) -> None:
     """Take an own comment back; that there was one is still shown. Saying it again changes nothing."""
-    require(act, Permission.comment_write)
+    require_permission(act, Permission.comment_write)
     row, _letter = lock(session, act, Comment, comment_id)
     if row.member_id != act.member_id:
         raise NotFound
@@ -222,29 +229,29 @@ def withdraw(session: Session, act: Act, *, comment_id: str) -> None:
 # --- staff ----------------------------------------------------------------------------------------
 
 
-def moderate(session: Session, act: Act, *, comment_id: str, let: bool, reason: str = "") -> None:
+def moderate(session: Session, act: Actor, *, comment_id: str, let: bool, reason: str = "") -> None:
     """Let the participants read what was written for them, or keep it to the secretariat with a *reason*.
 
     Raises `Conflict` for a comment that was written for the secretariat only.
     """
-    require(act, Permission.comment_moderate)
+    require_permission(act, Permission.comment_moderate)
     row, letter = lock(session, act, Comment, comment_id)
     share(session, act, row, letter=letter, let=let, reason=reason)
 
 
-def resolve(session: Session, act: Act, *, comment_id: str) -> None:
+def resolve(session: Session, act: Actor, *, comment_id: str) -> None:
     """Nothing is left to do about the thread of this comment."""
     _settle(session, act, comment_id, ThreadState.resolved)
 
 
-def reopen(session: Session, act: Act, *, comment_id: str) -> None:
+def reopen(session: Session, act: Actor, *, comment_id: str) -> None:
     """Something is to be done about the thread again."""
     _settle(session, act, comment_id, ThreadState.open)
 
 
-def _settle(session: Session, act: Act, comment_id: str, state: ThreadState) -> None:
+def _settle(session: Session, act: Actor, comment_id: str, state: ThreadState) -> None:
     """Staff settle every thread, a member those it began."""
-    require(act, Permission.comment_write)
+    require_permission(act, Permission.comment_write)
     row, _letter = lock(session, act, Comment, comment_id)
     row = _first(session, row)
     if not act.is_staff and row.member_id != act.member_id:
@@ -252,15 +259,15 @@ def _settle(session: Session, act: Act, comment_id: str, state: ThreadState) -> 
     _move(session, act, row, state)
 
 
-def _reopen(session: Session, act: Act, asked: Comment) -> None:
+def _reopen(session: Session, act: Actor, asked: Comment) -> None:
     """An answer that a member gives to a resolved thread opens it again: or nobody would see it."""
     first = _first(session, asked)
     if first.state is ThreadState.resolved and not act.is_staff:
         _move(session, act, first, ThreadState.open)
 
 
-def _move(session: Session, act: Act, row: Comment, state: ThreadState) -> None:
-    row.state = move(THREAD, row.state, state, say("The comment"))
+def _move(session: Session, act: Actor, row: Comment, state: ThreadState) -> None:
+    row.state = transition(THREAD, row.state, state, msg("The comment"))
     row.settled_at, row.settled_by_name = act.at, act.person_name
     verb = "resolved" if state is ThreadState.resolved else "reopened"
     log.append(session, act, f"drafting:comment:{verb}", row.id, {})
@@ -276,9 +283,9 @@ def _first(session: Session, row: Comment) -> Comment:
 # --- reading --------------------------------------------------------------------------------------
 
 
-def threads(session: Session, act: Act, *, revision_id: str) -> tuple[ThreadView, ...]:
+def threads(session: Session, act: Actor, *, revision_id: str) -> tuple[ThreadView, ...]:
     """The threads begun on this revision or an earlier one, as far as the act may read them, oldest first."""
-    require(act, Permission.comment_read)
+    require_permission(act, Permission.comment_read)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
     how = rules(session, act, campaign_id=letter.campaign_id)
@@ -300,9 +307,9 @@ def threads(session: Session, act: Act, *, revision_id: str) -> tuple[ThreadView
     )
 
 
-def answered(session: Session, act: Act, *, letter_id: str) -> int:
+def answered(session: Session, act: Actor, *, letter_id: str) -> int:
     """How many open threads of the acting member end with an answer of staff."""
-    require(act, Permission.comment_read)
+    require_permission(act, Permission.comment_read)
     letter = service.letter(session, act, letter_id=letter_id)
     if not _has_open(session, letter_id, act.member_id):
         return 0
@@ -341,7 +348,7 @@ def _thread(
     )
 
 
-def _comment(act: Act, row: Comment, author: Author, held: Mapping[str, str]) -> CommentView:
+def _comment(act: Actor, row: Comment, author: Author, held: Mapping[str, str]) -> CommentView:
     is_told = reads_all(act) or author.is_mine
     return CommentView(
         id=row.id,

@@ -13,7 +13,7 @@ from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.text.alignment import Place, followed
 from portal.drafting.text.document import Document
 from portal.drafting.text.edits import source_at
-from portal.drafting.text.plain_text import Edited
+from portal.drafting.text.plain_text import ParsedText
 
 
 @dataclass(frozen=True)
@@ -24,11 +24,11 @@ class Passage:
     source: str
 
 
-def text_of(document: Document, language: str) -> Edited:
+def text_of(document: Document, language: str) -> ParsedText:
     """One language of a document. Raises `NotFound`."""
     if language not in document.languages:
         raise NotFound
-    return Edited(document.subject[language], document.sections[language])
+    return ParsedText(document.subject[language], document.sections[language])
 
 
 def passage(document: Document, language: str, place: Place) -> Passage:
@@ -58,7 +58,7 @@ class Passages:
         """What stood there."""
         return passage(self._document(row.revision_id), row.language, (row.section_id, row.block_id))
 
-    def text(self, row: Comment | Proposal) -> Edited:
+    def text(self, row: Comment | Proposal) -> ParsedText:
         """The whole text that it speaks of."""
         return text_of(self._document(row.revision_id), row.language)
 

@@ -12,13 +12,13 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.models import (
@@ -69,18 +69,18 @@ class Author:
 # --- the campaign's rules -------------------------------------------------------------------------
 
 
-def rules(session: Session, act: Act, *, campaign_id: str) -> Rules:
+def rules(session: Session, act: Actor, *, campaign_id: str) -> Rules:
     """How this campaign's drafts are discussed."""
-    require(act, Permission.comment_read)
+    require_permission(act, Permission.comment_read)
     campaigns.get(session, act, campaign_id)
     row = db.row(session, Discussion, campaign_id)
     return Rules() if row is None else Rules(row.shared, row.named)
 
 
-def set_rules(session: Session, act: Act, *, campaign_id: str, shared: SharedWhen, named: bool) -> Rules:
+def set_rules(session: Session, act: Actor, *, campaign_id: str, shared: SharedWhen, named: bool) -> Rules:
     """Say who reads what members write; it holds at once, also for what was written before."""
-    require(act, Permission.comment_moderate)
-    campaigns.hold(session, campaign_id)
+    require_permission(act, Permission.comment_moderate)
+    campaigns.lock_campaign(session, campaign_id)
     row = session.get(Discussion, campaign_id)
     if row is None:
         session.add(Discussion(campaign_id=campaign_id, shared=shared, named=named))
@@ -96,27 +96,27 @@ def set_rules(session: Session, act: Act, *, campaign_id: str, shared: SharedWhe
 
 
 def words(text: str, field: str, *, may_be_empty: bool = False) -> str:
-    """*text* as it is kept, its line ends made one. Raises `Invalid` at *field*."""
+    """*text* as it is kept, its line ends made one. Raises `ValidationError` at *field*."""
     text = text.replace("\r\n", "\n").replace("\r", "\n").strip()
     found = unprintable(text.replace("\n", " ").replace("\t", " "))
     sentence = None
     if not text and not may_be_empty:
-        sentence = say("It is empty.")
+        sentence = msg("It is empty.")
     elif len(text) > MAX_WORDS:
-        sentence = say(
+        sentence = msg(
             "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=MAX_WORDS
         )
     elif found is not None:
-        sentence = say("It has an invisible or control character (%(code)s); remove it.", code=found)
+        sentence = msg("It has an invisible or control character (%(code)s); remove it.", code=found)
     if sentence is not None:
-        raise Invalid([Problem(field, sentence)])
+        raise ValidationError([FieldError(field, sentence)])
     return text
 
 
 def common(
-    act: Act, *, revision: RevisionView, language: str, place: Place, audience: Audience, how: Rules
+    act: Actor, *, revision: RevisionView, language: str, place: Place, audience: Audience, how: Rules
 ) -> dict[str, Any]:
-    """The columns that both have. Raises `Invalid` for an audience that the campaign does not allow."""
+    """The columns that both have. Raises `ValidationError` for an audience that the campaign does not allow."""
     return {
         "letter_id": revision.letter_id,
         "revision_id": revision.id,
@@ -136,7 +136,7 @@ def common(
 # --- who reads it ---------------------------------------------------------------------------------
 
 
-def reads_all(act: Act) -> bool:
+def reads_all(act: Actor) -> bool:
     """Whether the act is of the secretariat, for which members write, or of the auditor, who reads all.
 
     Officers are mostly executives of members, competitors of who writes: they read what participants do.
@@ -145,7 +145,7 @@ def reads_all(act: Act) -> bool:
 
 
 def visible(
-    session: Session, act: Act, model: type[Row], letter: LetterView, how: Rules
+    session: Session, act: Actor, model: type[Row], letter: LetterView, how: Rules
 ) -> tuple[tuple[Row, ...], dict[str, str]]:
     """The letter's comments or proposals that the act may read, oldest first, and which wait for counsel.
 
@@ -163,18 +163,21 @@ def visible(
     return tuple(row for row in rows if row.id in may), held
 
 
-def to_do(session: Session, act: Act, *, letter_id: str) -> int:
+def to_do(session: Session, act: Actor, *, letter_id: str) -> int:
     """How many comments of members are open and how many proposals undecided, together; for staff."""
-    require(act, Permission.comment_moderate)
+    require_permission(act, Permission.comment_moderate)
     return sum(_open(session, letter_id)[0])
 
 
 @db.prepared
 def _open(letter_id: str) -> sa.Executable:
     comments = sa.and_(
-        Comment.answers.is_(None), Comment.member_id.is_not(None), Comment.withdrawn_at.is_(None),
-        Comment.state == ThreadState.open, Comment.letter_id == letter_id,
-    )  # fmt: skip
+        Comment.answers.is_(None),
+        Comment.member_id.is_not(None),
+        Comment.withdrawn_at.is_(None),
+        Comment.state == ThreadState.open,
+        Comment.letter_id == letter_id,
+    )
     proposals = sa.and_(Proposal.state == ProposalState.open, Proposal.letter_id == letter_id)
     return sa.select(
         *(sa.select(sa.func.count()).where(one).scalar_subquery() for one in (comments, proposals))
@@ -189,7 +192,7 @@ def held_of(session: Session, ids: Sequence[str]) -> dict[str, str]:
 
 
 def hold(
-    session: Session, act: Act, row: Comment | Proposal, *, letter: LetterView, text: str, language: str
+    session: Session, act: Actor, row: Comment | Proposal, *, letter: LetterView, text: str, language: str
 ) -> None:
     """Have counsel look first at what others will read; staff's own notes go nowhere."""
     if act.is_staff and row.audience is Audience.staff:
@@ -201,13 +204,17 @@ def hold(
     )
 
 
-def authors(session: Session, act: Act, rows: Sequence[Comment | Proposal], how: Rules) -> dict[str, Author]:
+def authors(
+    session: Session, act: Actor, rows: Sequence[Comment | Proposal], how: Rules
+) -> dict[str, Author]:
     """Whose each of *rows* is, by its id, as the act may know it."""
     names = members.member_names(session, {row.member_id for row in rows if row.member_id})
     return {row.id: _author(act, row, names, how) for row in rows}
 
 
-def _author(act: Act, row: Comment | Proposal, names: Mapping[str, Mapping[str, str]], how: Rules) -> Author:
+def _author(
+    act: Actor, row: Comment | Proposal, names: Mapping[str, Mapping[str, str]], how: Rules
+) -> Author:
     is_mine = row.member_id == act.member_id
     if row.member_id is None:
         return Author(is_mine, True, None, None, row.written_by_name if reads_all(act) else "")
@@ -218,11 +225,11 @@ def _author(act: Act, row: Comment | Proposal, names: Mapping[str, Mapping[str, 
 
 
 def share(
-    session: Session, act: Act, row: Comment | Proposal, *, letter: LetterView, let: bool, reason: str
+    session: Session, act: Actor, row: Comment | Proposal, *, letter: LetterView, let: bool, reason: str
 ) -> None:
     """Let participants read it, or keep it to the secretariat; then the author is told why."""
     new = Sharing.shared if let else Sharing.kept
-    row.sharing = move(SHARING, row.sharing, new, say("What was written"))
+    row.sharing = transition(SHARING, row.sharing, new, msg("What was written"))
     row.sharing_reason = "" if let else words(reason, "reason")
     payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
     thing = "comment" if isinstance(row, Comment) else "proposal"
@@ -244,7 +251,7 @@ def count_said(session: Session, member_id: str) -> int:
     )
 
 
-def move_member(session: Session, _act: Act, *, twin_id: str, kept_id: str) -> None:
+def move_member(session: Session, _act: Actor, *, twin_id: str, kept_id: str) -> None:
     """What the entry *twin_id* said is the other's from now on; for `portal.dashboard.member_merge`."""
     for model in (Comment, Proposal):
         session.execute(sa.update(model).where(model.member_id == twin_id).values(member_id=kept_id))
@@ -255,7 +262,7 @@ def move_member(session: Session, _act: Act, *, twin_id: str, kept_id: str) -> N
 
 def tell(
     session: Session,
-    act: Act,
+    act: Actor,
     row: Comment | Proposal,
     *,
     template: str,
@@ -290,7 +297,7 @@ def path_of(revision_id: str, place: Place) -> str:
     return f"/revisions/{revision_id}/passages/{place[0] or '-'}/{place[1] or '-'}"
 
 
-def lock(session: Session, act: Act, model: type[Row], thing_id: str) -> tuple[Row, LetterView]:
+def lock(session: Session, act: Actor, model: type[Row], thing_id: str) -> tuple[Row, LetterView]:
     """A comment or proposal that the act may read, locked with its letter. Raises `NotFound`."""
     row = session.get(model, thing_id)
     if row is None:

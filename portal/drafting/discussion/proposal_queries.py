@@ -11,7 +11,7 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion.comments import ThreadView, threads
@@ -22,7 +22,7 @@ from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.text import redline
 from portal.drafting.text.alignment import Place
 from portal.drafting.text.edits import Change, ChangeKind, source_at
-from portal.drafting.text.plain_text import Edited
+from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.visibility import Audience, Sharing
 
 
@@ -82,9 +82,9 @@ class ProposalView:
         return (self.author,)
 
 
-def proposals(session: Session, act: Act, *, revision_id: str) -> tuple[ProposalView, ...]:
+def proposals(session: Session, act: Actor, *, revision_id: str) -> tuple[ProposalView, ...]:
     """What was proposed for this revision or an earlier one, as far as the act may read it, oldest first."""
-    require(act, Permission.comment_read)
+    require_permission(act, Permission.comment_read)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
     how = rules(session, act, campaign_id=letter.campaign_id)
@@ -92,7 +92,7 @@ def proposals(session: Session, act: Act, *, revision_id: str) -> tuple[Proposal
     return views(session, act, letter, revision, rows)
 
 
-def said_at(session: Session, act: Act, *, revision_id: str) -> Counter[Place]:
+def said_at(session: Session, act: Actor, *, revision_id: str) -> Counter[Place]:
     """How many open threads and proposals the act may read at each passage of a revision."""
     said: tuple[ThreadView | ProposalView, ...] = (
         *threads(session, act, revision_id=revision_id),
@@ -102,7 +102,7 @@ def said_at(session: Session, act: Act, *, revision_id: str) -> Counter[Place]:
 
 
 def views(
-    session: Session, act: Act, letter: LetterView, revision: RevisionView, rows: Sequence[Proposal]
+    session: Session, act: Actor, letter: LetterView, revision: RevisionView, rows: Sequence[Proposal]
 ) -> tuple[ProposalView, ...]:
     """*rows*, which the act may read, as it may see them beside *revision*."""
     how = rules(session, act, campaign_id=letter.campaign_id)
@@ -112,7 +112,7 @@ def views(
 
 
 def _view(
-    act: Act, row: Proposal, passages: Passages, author: Author, held: Mapping[str, str]
+    act: Actor, row: Proposal, passages: Passages, author: Author, held: Mapping[str, str]
 ) -> ProposalView:
     change, was = change_of(row.change), passages.then(row)
     text = passages.text(row)
@@ -146,7 +146,7 @@ def _view(
     )
 
 
-def after_change(text: Edited, change: Change) -> str:
+def after_change(text: ParsedText, change: Change) -> str:
     """The passage's source once *change* is made: of an insertion the new one, empty if it is removed."""
     before = source_at(text, change.place) or ""
     if change.kind is ChangeKind.reword:

@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.drafting import service
 from portal.drafting.discussion.passages import text_of
 from portal.drafting.discussion.policy import common, held_of, hold, lock, rules, share, tell, words
@@ -31,7 +31,7 @@ from portal.drafting.text import markup, plain_text
 from portal.drafting.text.alignment import followed
 from portal.drafting.text.document import DEADLINE_MARK, MAX_LINE, MAX_TEXT, check_text
 from portal.drafting.text.edits import Change, ChangeKind, Clash, applied, carried, reworded, source_at
-from portal.drafting.text.plain_text import Edited
+from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.visibility import Audience
 
 __all__ = [
@@ -58,7 +58,7 @@ class PassageChanged(Conflict):
 
     def __init__(self, then: str, now: str | None, wanted: str) -> None:
         super().__init__(
-            say(
+            msg(
                 "This passage says something else in the working copy now. Nothing was changed: compare the"
                 " texts, then accept with changes, or decline the proposal."
             )
@@ -71,7 +71,7 @@ class PassageChanged(Conflict):
 
 def propose(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     revision_id: str,
     language: str,
@@ -82,9 +82,9 @@ def propose(
 ) -> tuple[ProposalView, ...]:
     """Propose *changes* of one language of a revision, each for itself; *source*: the file they are from.
 
-    Raises `Invalid` for a change that is none, or that would write what a letter cannot hold.
+    Raises `ValidationError` for a change that is none, or that would write what a letter cannot hold.
     """
-    require(act, Permission.comment_write)
+    require_permission(act, Permission.comment_write)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
     service.require_alive(letter)
@@ -116,7 +116,7 @@ def propose(
     return views(session, act, letter, revision, rows)
 
 
-def _check(text: Edited, change: Change) -> None:
+def _check(text: ParsedText, change: Change) -> None:
     """Stop where the change cannot be made, changes nothing, or writes what a letter cannot hold."""
     problem = None
     try:
@@ -132,16 +132,16 @@ def _check(text: Edited, change: Change) -> None:
         problem = check_text(after.strip(), MAX_TEXT if is_block else MAX_LINE)
         problem = problem or (markup.check_marks(after) if is_block else None)
         if problem is None and DEADLINE_MARK.search(after):
-            problem = say("A deadline in brackets belongs to a demand, not into its text.")
+            problem = msg("A deadline in brackets belongs to a demand, not into its text.")
     if change.kind is ChangeKind.reword and before == after:
-        problem = say("These are the words that stand there already.")
+        problem = msg("These are the words that stand there already.")
     if problem is not None:
-        raise Invalid([Problem("text", problem)])
+        raise ValidationError([FieldError("text", problem)])
 
 
-def withdraw(session: Session, act: Act, *, proposal_id: str) -> None:
+def withdraw(session: Session, act: Actor, *, proposal_id: str) -> None:
     """Take an own proposal back before it is decided. Raises `Conflict` afterwards."""
-    require(act, Permission.comment_write)
+    require_permission(act, Permission.comment_write)
     row, _letter = lock(session, act, Proposal, proposal_id)
     if row.member_id != act.member_id:
         raise NotFound
@@ -151,19 +151,19 @@ def withdraw(session: Session, act: Act, *, proposal_id: str) -> None:
 # --- staff ----------------------------------------------------------------------------------------
 
 
-def moderate(session: Session, act: Act, *, proposal_id: str, let: bool, reason: str = "") -> None:
+def moderate(session: Session, act: Actor, *, proposal_id: str, let: bool, reason: str = "") -> None:
     """As `portal.drafting.discussion.comments.moderate`, for a proposal."""
-    require(act, Permission.comment_moderate)
+    require_permission(act, Permission.comment_moderate)
     row, letter = lock(session, act, Proposal, proposal_id)
     share(session, act, row, letter=letter, let=let, reason=reason)
 
 
-def now(session: Session, act: Act, *, proposal_id: str) -> tuple[ProposalView, str | None]:
+def now(session: Session, act: Actor, *, proposal_id: str) -> tuple[ProposalView, str | None]:
     """A proposal, and what its passage says in the working copy now (None: it is gone there).
 
-    Raises `Invalid` while the working copy cannot be read.
+    Raises `ValidationError` while the working copy cannot be read.
     """
-    require(act, Permission.proposal_decide)
+    require_permission(act, Permission.proposal_decide)
     row = session.get(Proposal, proposal_id)
     if row is None:
         raise NotFound
@@ -173,13 +173,13 @@ def now(session: Session, act: Act, *, proposal_id: str) -> tuple[ProposalView, 
     return view, _said_now(change, published, working)
 
 
-def accept(session: Session, act: Act, *, proposal_id: str) -> None:
+def accept(session: Session, act: Actor, *, proposal_id: str) -> None:
     """Make the change in the working copy, wherever the passage stands there now.
 
     Raises `PassageChanged` where the words it is about were changed, `Conflict` if it is decided already or
-    waits for counsel, `Invalid` while the working copy cannot be read.
+    waits for counsel, `ValidationError` while the working copy cannot be read.
     """
-    require(act, Permission.proposal_decide)
+    require_permission(act, Permission.proposal_decide)
     row, letter = _undecided(session, act, proposal_id)
     change, published, working = _texts(session, act, letter, row)
     here = carried(change, published, working)
@@ -191,19 +191,19 @@ def accept(session: Session, act: Act, *, proposal_id: str) -> None:
 
 
 def adapt(
-    session: Session, act: Act, *, proposal_id: str, text: str, instead_of: str, reason: str = ""
+    session: Session, act: Actor, *, proposal_id: str, text: str, instead_of: str, reason: str = ""
 ) -> None:
     """Take other words than those proposed: the passage, or the new one, becomes *text* in the working copy.
 
     *instead_of* is what the passage said on the screen; where it says something else now, `PassageChanged`.
     """
-    require(act, Permission.proposal_decide)
+    require_permission(act, Permission.proposal_decide)
     row, letter = _undecided(session, act, proposal_id)
     change, published, working = _texts(session, act, letter, row)
     place = followed(change.place, (published.sections, working.sections))
     source = None if place is None else source_at(working, place)
     if change.kind not in {ChangeKind.reword, ChangeKind.insert}:
-        raise Conflict(say("There are no words to adapt: accept the proposal or decline it."))
+        raise Conflict(msg("There are no words to adapt: accept the proposal or decline it."))
     if place is None or source is None or source != instead_of:
         raise _changed(change, published, working)
     own = Change(ChangeKind.insert, place, text=text.strip(), demand=change.demand)
@@ -216,60 +216,68 @@ def adapt(
     _tell(session, act, row, letter)
 
 
-def decline(session: Session, act: Act, *, proposal_id: str, reason: str) -> None:
+def decline(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
     """Leave the text as it is, and tell the proposer why."""
-    require(act, Permission.proposal_decide)
+    require_permission(act, Permission.proposal_decide)
     row, letter = _undecided(session, act, proposal_id, also_held=True)
     _decide(session, act, row, ProposalState.declined, words(reason, "reason"))
     _tell(session, act, row, letter)
 
 
 def _undecided(
-    session: Session, act: Act, proposal_id: str, *, also_held: bool = False
+    session: Session, act: Actor, proposal_id: str, *, also_held: bool = False
 ) -> tuple[Proposal, LetterView]:
     """The proposal, locked with its letter: of two who decide at once the second one is refused."""
     row, letter = lock(session, act, Proposal, proposal_id)
     service.require_alive(letter)
-    move(PROPOSAL, row.state, ProposalState.accepted, say("The proposal"))
+    transition(PROPOSAL, row.state, ProposalState.accepted, msg("The proposal"))
     if not also_held and row.id in held_of(session, [row.id]):
-        raise Conflict(say("This wording waits for counsel; it can be accepted once counsel has cleared it."))
+        raise Conflict(msg("This wording waits for counsel; it can be accepted once counsel has cleared it."))
     return row, letter
 
 
 def _decide(
-    session: Session, act: Act, row: Proposal, state: ProposalState, answer: str, *, taken: str | None = None
+    session: Session,
+    act: Actor,
+    row: Proposal,
+    state: ProposalState,
+    answer: str,
+    *,
+    taken: str | None = None,
 ) -> None:
-    row.state = move(PROPOSAL, row.state, state, say("The proposal"))
+    row.state = transition(PROPOSAL, row.state, state, msg("The proposal"))
     row.decided_at, row.decided_by, row.decided_by_name = act.at, act.person_id, act.person_name
     row.answer, row.taken = answer, taken
     payload = {"answer": digest_bytes(answer.encode()) if answer else None}
     log.append(session, act, f"drafting:proposal:{state.value}", row.id, payload)
 
 
-def _tell(session: Session, act: Act, row: Proposal, letter: LetterView) -> None:
+def _tell(session: Session, act: Actor, row: Proposal, letter: LetterView) -> None:
     context = {"outcome": row.state.value, "reason": row.answer}
     tell(session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context)
 
 
-def _texts(session: Session, act: Act, letter: LetterView, row: Proposal) -> tuple[Change, Edited, Edited]:
+def _texts(
+    session: Session, act: Actor, letter: LetterView, row: Proposal
+) -> tuple[Change, ParsedText, ParsedText]:
     """The change, the text it speaks of, and the working copy."""
     published = text_of(service.revision_of(session, row.revision_id).document, row.language)
     copy = service.working_copy(session, act, letter_id=letter.id)
     return change_of(row.change), published, plain_text.parse(copy[row.language].text)
 
 
-def _changed(change: Change, published: Edited, working: Edited) -> PassageChanged:
+def _changed(change: Change, published: ParsedText, working: ParsedText) -> PassageChanged:
     then, wanted = source_at(published, change.place) or "", after_change(published, change)
     return PassageChanged(then, _said_now(change, published, working), wanted)
 
 
-def _said_now(change: Change, published: Edited, working: Edited) -> str | None:
+def _said_now(change: Change, published: ParsedText, working: ParsedText) -> str | None:
     """What the passage that the change is about says in the working copy."""
     place = followed(change.place, (published.sections, working.sections))
     return None if place is None else source_at(working, place)
 
 
-def _write(session: Session, act: Act, letter: LetterView, language: str, text: Edited) -> None:
+def _write(session: Session, act: Actor, letter: LetterView, language: str, text: ParsedText) -> None:
     """Save one language of the working copy; who edits it at this moment is told at the next save."""
     copy = service.working_copy(session, act, letter_id=letter.id)
     service.save_texts(

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
-from portal.drafting.docx.char_stream import Atom, By, State
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
 from portal.drafting.docx.structure import Passage, PassageKind
 from portal.drafting.docx.tracked_changes import (
     NOBODY,
@@ -32,10 +32,10 @@ _BLOCKS: Final = frozenset({PassageKind.paragraph, PassageKind.demand})
 _HEADS: Final = ("Heading", "Title")
 
 
-_BEFORE_ALL: Final = say("It stands before the first section of the letter.")
-_HEADING: Final = say("A new heading makes a new section, which only the association can begin.")
-_HEADING_GONE: Final = say("A subject or a heading was taken out; sections are the association’s to remove.")
-_DEADLINE: Final = say("A demand’s deadline is set apart from its text. Ask for another one in a comment.")
+_BEFORE_ALL: Final = msg("It stands before the first section of the letter.")
+_HEADING: Final = msg("A new heading makes a new section, which only the association can begin.")
+_HEADING_GONE: Final = msg("A subject or a heading was taken out; sections are the association’s to remove.")
+_DEADLINE: Final = msg("A demand’s deadline is set apart from its text. Ask for another one in a comment.")
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class Found:
 
     language: str
     change: Change
-    by: By
+    by: ChangeAuthor
 
 
 @dataclass(frozen=True)
@@ -52,15 +52,15 @@ class Unplaced:
     """Something that can be no change of a passage and no comment on one: its text, and why."""
 
     text: str
-    why: Sentence
-    by: By | None = None
+    why: LazyMessage
+    by: ChangeAuthor | None = None
 
 
 @dataclass(eq=False)
 class Segment:
     """A paragraph as it is once all changes are accepted; ``before`` is the passage it stands behind."""
 
-    atoms: list[Atom]
+    atoms: list[TrackedChar]
     style: str = ""
     list_id: str = ""
     passage: int | None = None
@@ -76,13 +76,15 @@ class Segment:
 class Text:
     """The paragraphs after all changes, and which passages of the letter go on in them."""
 
-    def __init__(self, some: Sequence[Passage], stream: Sequence[Atom], untracked: By) -> None:
+    def __init__(
+        self, some: Sequence[Passage], stream: Sequence[TrackedChar], untracked: ChangeAuthor
+    ) -> None:
         self.some, self._untracked = some, untracked
         self.unplaced: list[Unplaced] = []
         self._number = {(one.language, one.place): number for number, one in enumerate(some)}
         self._order = {id(atom): number for number, atom in enumerate(stream)}
-        self._marks = [one for one in stream if one.ends is not None and one.state is not State.same]
-        self._own: dict[int, list[Atom]] = defaultdict(list)
+        self._marks = [one for one in stream if one.ends is not None and one.state is not ChangeState.same]
+        self._own: dict[int, list[TrackedChar]] = defaultdict(list)
         self.segments = [Segment([])]
         lists = set()
         for atom in stream:
@@ -91,7 +93,7 @@ class Text:
                     self._own[self.number(atom.passage)].append(atom)
                 elif atom.passage.kind is PassageKind.demand:
                     lists.add(atom.ends.list_id)
-            if atom.state is State.gone:
+            if atom.state is ChangeState.gone:
                 continue
             if atom.ends is None:
                 self.segments[-1].atoms.append(atom)
@@ -148,33 +150,35 @@ class Text:
         own = self._own[number]
         inside = {id(one) for one in segment.atoms}
         both = sorted({id(one): one for one in (*own, *segment.atoms)}.values(), key=self._at)
-        cause: By | None = None
+        cause: ChangeAuthor | None = None
         found = []
         for atom in both:
             step = step_of(atom)
             is_own = atom.passage is self.some[number]
-            if atom.state is State.same and not (is_own and id(atom) in inside):
+            if atom.state is ChangeState.same and not (is_own and id(atom) in inside):
                 cause = cause or self._cause(both)
                 if is_own:
-                    step = Step(State.gone, atom.text, cause, atom.char, step.emphasis)
+                    step = Step(ChangeState.gone, atom.text, cause, atom.char, step.emphasis)
                 else:
                     note = [
-                        Atom(one.text, State.added) for one in atom.note or () if one.state is not State.gone
+                        TrackedChar(one.text, ChangeState.added)
+                        for one in atom.note or ()
+                        if one.state is not ChangeState.gone
                     ]
                     step = Step(
-                        State.added, atom.text, cause, None, step.emphasis, note if atom.note else None
+                        ChangeState.added, atom.text, cause, None, step.emphasis, note if atom.note else None
                     )
             found.append(step)
         return found
 
-    def _at(self, atom: Atom) -> int:
+    def _at(self, atom: TrackedChar) -> int:
         return self._order[id(atom)]
 
-    def _cause(self, atoms: Sequence[Atom]) -> By:
+    def _cause(self, atoms: Sequence[TrackedChar]) -> ChangeAuthor:
         """Who split or joined paragraphs at *atoms*: who changed the paragraph's end that is next to them."""
         first, last = self._at(atoms[0]), self._at(atoms[-1])
 
-        def far(mark: Atom) -> int:
+        def far(mark: TrackedChar) -> int:
             return max(first - self._at(mark), self._at(mark) - last, 0)
 
         return next((one.by for one in sorted(self._marks, key=far) if one.by), self._untracked)
@@ -234,10 +238,10 @@ class Text:
 
     def _reworded(self, segment: Segment, passage: Passage, number: int) -> Iterator[tuple[int, Found]]:
         steps = self._without_deadline(segment.steps)
-        if all(one.state is State.same and one.note is None for one in steps):
+        if all(one.state is ChangeState.same and one.note is None for one in steps):
             return
         if passage.kind is PassageKind.guide:
-            added = "".join(one.text for one in steps if one.state is State.added)
+            added = "".join(one.text for one in steps if one.state is ChangeState.added)
             if added.strip():
                 self._tell(added, _BEFORE_ALL, segment.atoms)
             return
@@ -261,12 +265,16 @@ class Text:
         if not places:
             return list(steps)
         first, last = places[0], places[-1]
-        while last + 1 < len(steps) and steps[last].state is not State.same and steps[last + 1].char is None:
+        while (
+            last + 1 < len(steps)
+            and steps[last].state is not ChangeState.same
+            and steps[last + 1].char is None
+        ):
             last += 1
         edited = steps[first : last + 1]
-        if any(one.state is not State.same for one in edited):
+        if any(one.state is not ChangeState.same for one in edited):
             old = "".join(one.text for one in edited if one.char is not None)
-            new = "".join(one.text for one in edited if one.state is not State.gone)
+            new = "".join(one.text for one in edited if one.state is not ChangeState.gone)
             by = next((one.by for one in edited if one.by), None)
             self.unplaced.append(Unplaced(f"{old.strip()} → {new.strip() or '—'}", _DEADLINE, by))
         return [*steps[:first], *steps[last + 1 :]]
@@ -302,7 +310,7 @@ class Text:
         else:
             self.unplaced.append(Unplaced(passage.text, _HEADING_GONE, by))
 
-    def _tell(self, text: str, why: Sentence, atoms: Sequence[Atom]) -> None:
+    def _tell(self, text: str, why: LazyMessage, atoms: Sequence[TrackedChar]) -> None:
         self.unplaced.append(Unplaced(text.strip(), why, next((one.by for one in atoms if one.by), None)))
 
 

@@ -14,7 +14,7 @@ from typing import Final
 
 from rapidfuzz.distance import Indel
 
-from portal.drafting.docx.char_stream import Atom, By, State
+from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
 from portal.drafting.docx.structure import Passage, PassageKind
 from portal.drafting.text.alignment import ALIKE, Place, continued
 from portal.drafting.text.document import Block, BlockKind, Section
@@ -22,17 +22,20 @@ from portal.drafting.text.redline import tokens
 
 _MOST_PAIRS: Final = 100_000
 """Paragraphs held against passages: a file with more has another text, and nobody waits to hear it."""
-_STATES_BEFORE: Final = (State.same, State.gone)
+_STATES_BEFORE: Final = (ChangeState.same, ChangeState.gone)
 
 
 def placed(
-    stream: Sequence[Atom], some: Sequence[Passage], names: Mapping[tuple[str, Place], str], untracked: By
-) -> list[Atom]:
+    stream: Sequence[TrackedChar],
+    some: Sequence[Passage],
+    names: Mapping[tuple[str, Place], str],
+    untracked: ChangeAuthor,
+) -> list[TrackedChar]:
     """The stream with every character of the letter tied to its passage, *untracked* changes put in."""
     paragraphs = _before(stream)
     texts = [_text(one) for one in paragraphs]
     matched = _in_order(_matched(paragraphs, texts, some, names))
-    found: list[Atom] = []
+    found: list[TrackedChar] = []
     for number, paragraph in enumerate(paragraphs):
         if number in matched:
             found += _tied(paragraph, texts[number], some[matched[number]], untracked)
@@ -41,22 +44,22 @@ def placed(
     return found
 
 
-def _before(stream: Sequence[Atom]) -> list[list[Atom]]:
+def _before(stream: Sequence[TrackedChar]) -> list[list[TrackedChar]]:
     """The paragraphs as they were before the tracked changes."""
-    found: list[list[Atom]] = [[]]
+    found: list[list[TrackedChar]] = [[]]
     for atom in stream:
         found[-1].append(atom)
-        if atom.ends is not None and atom.state is not State.added:
+        if atom.ends is not None and atom.state is not ChangeState.added:
             found.append([])
     return [one for one in found if one]
 
 
-def _text(paragraph: Sequence[Atom]) -> str:
+def _text(paragraph: Sequence[TrackedChar]) -> str:
     return "".join(one.text for one in paragraph if one.ends is None and one.state in _STATES_BEFORE)
 
 
 def _matched(
-    paragraphs: Sequence[Sequence[Atom]],
+    paragraphs: Sequence[Sequence[TrackedChar]],
     texts: Sequence[str],
     some: Sequence[Passage],
     names: Mapping[tuple[str, Place], str],
@@ -136,26 +139,28 @@ def _in_order(matched: Mapping[int, int]) -> dict[int, int]:
     return found
 
 
-def _strange(paragraph: Sequence[Atom], untracked: By) -> Iterator[Atom]:
+def _strange(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Iterator[TrackedChar]:
     """A paragraph that the revision does not have, and that no tracked change put in."""
     for atom in paragraph:
-        if atom.state is State.same:
-            atom.state, atom.by = State.added, untracked
+        if atom.state is ChangeState.same:
+            atom.state, atom.by = ChangeState.added, untracked
             yield atom
-        elif atom.state is State.added or atom.ends is not None:
+        elif atom.state is ChangeState.added or atom.ends is not None:
             yield atom
 
 
-def _tied(paragraph: Sequence[Atom], text: str, passage: Passage, untracked: By) -> Iterator[Atom]:
+def _tied(
+    paragraph: Sequence[TrackedChar], text: str, passage: Passage, untracked: ChangeAuthor
+) -> Iterator[TrackedChar]:
     """The paragraph's characters tied to those of *passage*, with what differs from it."""
     if passage.kind is PassageKind.guide:  # which may have said something else when the file was written
         for atom in paragraph:
-            atom.passage = passage if atom.state is State.same else None
+            atom.passage = passage if atom.state is ChangeState.same else None
             yield atom
         return
     steps = differences(passage.text, text)
     for atom in paragraph:
-        if atom.state is State.added:
+        if atom.state is ChangeState.added:
             yield atom
         elif atom.ends is not None:
             yield from _lost(steps, passage, untracked)
@@ -163,31 +168,33 @@ def _tied(paragraph: Sequence[Atom], text: str, passage: Passage, untracked: By)
             yield atom
         else:
             state, place = next(steps)
-            while state is State.gone:
+            while state is ChangeState.gone:
                 yield from _lost([(state, place)], passage, untracked)
                 state, place = next(steps)
-            if state is State.same:
+            if state is ChangeState.same:
                 atom.passage, atom.char = passage, passage.chars[place]
                 yield atom
-            elif atom.state is State.same:
-                atom.state, atom.by = State.added, untracked
+            elif atom.state is ChangeState.same:
+                atom.state, atom.by = ChangeState.added, untracked
                 yield atom
             # else it was put in without a trace and taken out with one
     yield from _lost(steps, passage, untracked)
 
 
-def _lost(steps: Iterable[tuple[State, int]], passage: Passage, by: By) -> Iterator[Atom]:
+def _lost(
+    steps: Iterable[tuple[ChangeState, int]], passage: Passage, by: ChangeAuthor
+) -> Iterator[TrackedChar]:
     """Characters of the passage that the file does not have."""
     for _state, place in steps:
         char = passage.chars[place]
-        yield Atom(char.text, State.gone, by, passage=passage, char=char)
+        yield TrackedChar(char.text, ChangeState.gone, by, passage=passage, char=char)
 
 
 _TOO_SHORT: Final = 3
 """Fewer characters that are the same between two changes make them one: people replace phrases."""
 
 
-def differences(old: str, new: str) -> Iterator[tuple[State, int]]:
+def differences(old: str, new: str) -> Iterator[tuple[ChangeState, int]]:
     """From *old* to *new* by words, one character at a time: same and gone with the place in *old*."""
     before, after = tokens(old), tokens(new)
     at, steps = 0, list(Indel.opcodes(before, after))
@@ -195,8 +202,8 @@ def differences(old: str, new: str) -> Iterator[tuple[State, int]]:
         text = "".join(before[step.src_start : step.src_end])
         between = 0 < number < len(steps) - 1 and len(text.strip()) < _TOO_SHORT
         if step.tag == "equal" and not between:
-            yield from ((State.same, at + n) for n in range(len(text)))
+            yield from ((ChangeState.same, at + n) for n in range(len(text)))
         else:
-            yield from ((State.gone, at + n) for n in range(len(text)))
-            yield from ((State.added, 0) for _ in "".join(after[step.dest_start : step.dest_end]))
+            yield from ((ChangeState.gone, at + n) for n in range(len(text)))
+            yield from ((ChangeState.added, 0) for _ in "".join(after[step.dest_start : step.dest_end]))
         at += len(text)

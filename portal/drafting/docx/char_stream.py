@@ -22,7 +22,7 @@ MAX_REMARKED: Final = 20 * MAX_CHARACTERS
 _UTC: Final = "{http://schemas.microsoft.com/office/word/2023/wordml/word16du}dateUtc"
 
 
-class State(StrEnum):
+class ChangeState(StrEnum):
     """What changes that were tracked, or found by comparing, did to a character."""
 
     same = "same"
@@ -31,7 +31,7 @@ class State(StrEnum):
 
 
 @dataclass(frozen=True)
-class By:
+class ChangeAuthor:
     """Who changed something, and when (UTC); not ``tracked``: found by comparing, perhaps another."""
 
     author: str
@@ -40,17 +40,17 @@ class By:
 
 
 @dataclass(eq=False, slots=True)
-class Atom:
+class TrackedChar:
     """A character of the file, a footnote, or the end of a paragraph (then ``ends`` says of which kind).
 
     ``passage`` and ``char`` are what of the letter it is, once that is known.
     """
 
     text: str
-    state: State
-    by: By | None = None
+    state: ChangeState
+    by: ChangeAuthor | None = None
     emphasis: bool = False
-    note: list[Atom] | None = None
+    note: list[TrackedChar] | None = None
     ends: Ending | None = None
     passage: Passage | None = None
     char: Char | None = None
@@ -70,8 +70,8 @@ class Remark:
     """A comment: what it says, and the characters it is about."""
 
     text: str
-    by: By
-    atoms: list[Atom] = field(default_factory=list)
+    by: ChangeAuthor
+    atoms: list[TrackedChar] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -79,7 +79,7 @@ class Loose:
     """Text outside of the letter's paragraphs: a text box, a header, a picture."""
 
     text: str
-    by: By | None
+    by: ChangeAuthor | None
 
 
 def tag(element: Any) -> str:
@@ -100,12 +100,12 @@ def words_of(element: Any) -> str:
     return "".join(one for one in text if unprintable(one) is None)
 
 
-def by_of(element: Any) -> By:
+def by_of(element: Any) -> ChangeAuthor:
     """Who made a tracked change or a comment."""
     author = "".join(one for one in element.get(f"{{{W}}}author", "") if unprintable(one) is None)
     # Word writes its own clock's time as if it were UTC; newer ones say UTC beside it.
     given = element.get(_UTC) or element.get(f"{{{W}}}date") or ""
-    return By(author.strip()[:200], instant_of(given) or instant_of(f"{given}Z"))
+    return ChangeAuthor(author.strip()[:200], instant_of(given) or instant_of(f"{given}Z"))
 
 
 _INSIDE: Final = frozenset(
@@ -116,8 +116,11 @@ _SIGNS: Final = {"tab": " ", "ptab": " ", "br": " ", "cr": " ", "noBreakHyphen":
 _PICTURES: Final = frozenset({"drawing", "pict", "object"})
 _EMPHASISED: Final = frozenset({"Emphasis", "Strong"})
 _CHANGES: Final = {
-    "ins": State.added, "moveTo": State.added, "del": State.gone, "moveFrom": State.gone
-}  # fmt: skip
+    "ins": ChangeState.added,
+    "moveTo": ChangeState.added,
+    "del": ChangeState.gone,
+    "moveFrom": ChangeState.gone,
+}
 _OFF: Final = frozenset({"0", "false", "off", "none"})
 
 
@@ -128,15 +131,15 @@ class Reader:
         self._notes, self._remarks = dict(notes), remarks
         self._open: set[str] = set()
         self._names: list[str] = []
-        self._last: Atom | None = None
+        self._last: TrackedChar | None = None
         self.loose: list[Loose] = []
         self.hidden = 0
         """Invisible characters that were left out."""
         self.read = self._remarked = 0
 
-    def stream(self, body: Any) -> list[Atom]:
+    def stream(self, body: Any) -> list[TrackedChar]:
         """All paragraphs in the order of the text, also those in tables."""
-        found: list[Atom] = []
+        found: list[TrackedChar] = []
         for element in body.iter(f"{{{W}}}p", f"{{{W}}}bookmarkStart"):
             if tag(element) == "bookmarkStart":
                 self._names.append(element.get(f"{{{W}}}name", ""))
@@ -151,7 +154,7 @@ class Reader:
         if all("Fallback" not in str(one.tag) for one in paragraph.iterancestors()):
             self.loose.append(Loose(words_of(paragraph), None))
 
-    def paragraph(self, element: Any) -> list[Atom]:
+    def paragraph(self, element: Any) -> list[TrackedChar]:
         """A paragraph's characters and its end."""
         properties = element.find(f"{{{W}}}pPr")
         names = [one.get(f"{{{W}}}name", "") for one in element.iter(f"{{{W}}}bookmarkStart")]
@@ -159,25 +162,25 @@ class Reader:
             value(properties, "pStyle"), value(properties, "numPr", "numId"), (*self._names, *names)
         )
         self._names.clear()
-        found = list(self._inline(element, State.same, None))
-        mark = Atom("\n", State.same, ends=ending)
+        found = list(self._inline(element, ChangeState.same, None))
+        mark = TrackedChar("\n", ChangeState.same, ends=ending)
         of_mark = None if properties is None else properties.find(f"{{{W}}}rPr")
         for one in () if of_mark is None else of_mark:
-            state = _CHANGES.get(tag(one), State.same)
-            if State.same not in {state, mark.state} and state is not mark.state:
+            state = _CHANGES.get(tag(one), ChangeState.same)
+            if ChangeState.same not in {state, mark.state} and state is not mark.state:
                 return found  # put in and taken out again: neither text has it
-            if state is not State.same:
+            if state is not ChangeState.same:
                 mark.state, mark.by = state, by_of(one)
         return [*found, mark]
 
-    def _inline(self, parent: Any, state: State, by: By | None) -> Iterator[Atom]:
+    def _inline(self, parent: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         for element in parent:
             name = tag(element)
             if name == "r":
                 yield from self._run(element, state, by)
             elif name in _CHANGES:
                 inner = _CHANGES[name]
-                if state is State.same:
+                if state is ChangeState.same:
                     yield from self._inline(element, inner, by_of(element))
                 elif inner is state:
                     yield from self._inline(element, state, by)
@@ -189,7 +192,7 @@ class Reader:
             elif name == "commentRangeEnd":
                 self._open.discard(element.get(f"{{{W}}}id", ""))
 
-    def _run(self, element: Any, state: State, by: By | None) -> Iterator[Atom]:
+    def _run(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         properties = element.find(f"{{{W}}}rPr")
         emphasis = value(properties, "rStyle") in _EMPHASISED or any(
             one.get(f"{{{W}}}val", "1") not in _OFF
@@ -208,17 +211,17 @@ class Reader:
                 self._last = atom
                 yield atom
 
-    def _atoms(self, element: Any, state: State, by: By | None) -> Iterator[Atom]:
+    def _atoms(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         """What one child of a run is in the text."""
         name = tag(element)
         if name in {"t", "delText"}:
             yield from self._words(element.text or "", state, by)
         elif name in _SIGNS:
-            yield Atom(_SIGNS[name], state, by)
+            yield TrackedChar(_SIGNS[name], state, by)
         elif name in {"footnoteReference", "endnoteReference"}:
             # Taken out: a note that names notes, or itself, would be read again and again.
             note = self._notes.pop(f"{name[:-9]}s/{element.get(f'{{{W}}}id')}", None)
-            yield Atom(NOTE_MARK, state, by, note=[] if note is None else self._note(note))
+            yield TrackedChar(NOTE_MARK, state, by, note=[] if note is None else self._note(note))
         elif name in _INSIDE:
             yield from self._inline(element, state, by)
         elif name in _PICTURES and element.find(f".//{{{W}}}txbxContent") is None:
@@ -228,24 +231,24 @@ class Reader:
             if remark is not None and not remark.atoms and self._last is not None:
                 remark.atoms.append(self._last)  # a comment at a point: about what is before it
 
-    def _words(self, text: str, state: State, by: By | None) -> Iterator[Atom]:
+    def _words(self, text: str, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         self.read += len(text)
         if self.read > MAX_CHARACTERS:
             raise OverflowError
         plain = text.isprintable()  # of the whole at once: most text is
         for character in text:
             if plain or unprintable(character) is None:
-                yield Atom(character, state, by)
+                yield TrackedChar(character, state, by)
             else:
                 self.hidden += 1
 
-    def _note(self, element: Any) -> list[Atom]:
+    def _note(self, element: Any) -> list[TrackedChar]:
         """A footnote's characters; several paragraphs become one."""
-        found: list[Atom] = []
+        found: list[TrackedChar] = []
         for paragraph in element.iter(f"{{{W}}}p"):
             if found:
-                found.append(Atom(" ", found[-1].state, found[-1].by))
-            found += self._inline(paragraph, State.same, None)
+                found.append(TrackedChar(" ", found[-1].state, found[-1].by))
+            found += self._inline(paragraph, ChangeState.same, None)
         while found and found[0].text.isspace():
             del found[0]
         return found

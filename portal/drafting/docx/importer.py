@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.discussion import comments as discussion_comments
 from portal.drafting.discussion import proposals
@@ -17,7 +17,7 @@ from portal.drafting.visibility import Audience
 
 def take(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     revision_id: str,
     changes: Sequence[Found],
@@ -29,7 +29,7 @@ def take(
 
     Whoever brings the file proposes and comments: the names in it are what somebody typed into Word.
     """
-    require(act, Permission.comment_write)
+    require_permission(act, Permission.comment_write)
     for language in dict.fromkeys(one.language for one in changes):
         proposals.propose(
             session,

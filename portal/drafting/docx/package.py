@@ -16,8 +16,8 @@ from typing import Any, Final
 
 from lxml import etree
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.docx.structure import CONTENT_TYPES, RELATIONS, W
 
 MAX_BYTES: Final = 10 * 2**20
@@ -29,9 +29,9 @@ _HARMLESS: Final = frozenset({"hyperlink", "attachedTemplate"})
 """What Word writes with an address outside into any letter; the others would be loaded when it is opened."""
 
 
-def refused(sentence: Sentence) -> Invalid:
+def refused(sentence: LazyMessage) -> ValidationError:
     """Why the file is not read."""
-    return Invalid([Problem("file", sentence)], sentence)
+    return ValidationError([FieldError("file", sentence)], sentence)
 
 
 @dataclass(frozen=True)
@@ -46,12 +46,12 @@ class Opened:
 
 
 def opened(data: bytes) -> Opened:
-    """The file's parts. Raises `Invalid` with the reason where it is no Word file, or none that is safe."""
+    """The file's parts. Raises `ValidationError` with the reason where it is no Word file, or none that is safe."""
     if len(data) > MAX_BYTES:
-        raise refused(say("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
+        raise refused(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if data.startswith(b"\xd0\xcf\x11\xe0"):
         raise refused(
-            say(
+            msg(
                 "This is an old Word file (.doc) or one with a password. Save it as .docx without a password."
             )
         )
@@ -59,7 +59,7 @@ def opened(data: bytes) -> Opened:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             return _Package(archive).opened()
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OSError, ValueError) as error:
-        raise refused(say("This is no Word file (.docx), or it is damaged.")) from error
+        raise refused(msg("This is no Word file (.docx), or it is damaged.")) from error
 
 
 class _Package:
@@ -68,9 +68,9 @@ class _Package:
         self._names = archive.namelist()
         self._left = MAX_READ
         if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
-            raise refused(say("The file has too many parts, or one of them twice."))
+            raise refused(msg("The file has too many parts, or one of them twice."))
         if any(info.flag_bits & 1 for info in archive.infolist()):
-            raise refused(say("The file has a password. Save it without one."))
+            raise refused(msg("The file has a password. Save it without one."))
 
     def opened(self) -> Opened:
         self._refuse_macros()
@@ -78,7 +78,7 @@ class _Package:
         document = self._xml(main) if main in self._names else None
         body = None if document is None else document.find(f"{{{W}}}body")
         if body is None:
-            raise refused(say("This is no Word file (.docx), or it is damaged."))
+            raise refused(msg("This is no Word file (.docx), or it is damaged."))
         parts: dict[str, list[Any]] = {}
         for kind, path in self._relations(main):
             if kind in {"footnotes", "endnotes", "comments", "header", "footer"} and path in self._names:
@@ -94,16 +94,16 @@ class _Package:
 
     def _refuse_macros(self) -> None:
         if "[Content_Types].xml" not in self._names:
-            raise refused(say("This is no Word file (.docx), or it is damaged."))
+            raise refused(msg("This is no Word file (.docx), or it is damaged."))
         types = self._xml("[Content_Types].xml")
         kinds = [one.get("ContentType", "") for one in types.iter(f"{{{CONTENT_TYPES}}}*")]
         if any("macroEnabled" in kind or "vbaProject" in kind for kind in kinds) or any(
             name.lower().endswith("vbaproject.bin") for name in self._names
         ):
-            raise refused(say("The file has macros. Save it as a Word document without macros (.docx)."))
+            raise refused(msg("The file has macros. Save it as a Word document without macros (.docx)."))
 
     def _relations(self, part: str) -> Iterator[tuple[str, str]]:
-        """The parts that *part* names, as kind and path. Raises `Invalid` for one outside."""
+        """The parts that *part* names, as kind and path. Raises `ValidationError` for one outside."""
         folder, name = posixpath.split(part)
         path = posixpath.join(folder, "_rels", f"{name}.rels")
         if path not in self._names:
@@ -114,7 +114,7 @@ class _Package:
                 yield kind, posixpath.normpath(posixpath.join("/", folder, target)).lstrip("/")
             elif kind not in _HARMLESS:
                 raise refused(
-                    say(
+                    msg(
                         "The file would load something from outside: %(what)s. Take it out and save again.",
                         what="".join(c for c in target if c.isprintable())[:200],
                     )
@@ -131,22 +131,26 @@ class _Package:
         return found
 
     def _xml(self, name: str) -> Any:
-        """A part's root element. Raises `Invalid` for a bomb, a document type, and what is no XML."""
+        """A part's root element. Raises `ValidationError` for a bomb, a document type, and what is no XML."""
         with self._archive.open(name) as file:
             data = file.read(self._left + 1)
         self._left -= len(data)  # also of a part that is named, and read, again
         if self._left < 0:
-            raise refused(say("The file has far more text than a letter can have."))
+            raise refused(msg("The file has far more text than a letter can have."))
         parser = etree.XMLParser(
-            resolve_entities=False, no_network=True, load_dtd=False, huge_tree=False, remove_comments=True,
+            resolve_entities=False,
+            no_network=True,
+            load_dtd=False,
+            huge_tree=False,
+            remove_comments=True,
             remove_pis=True,
-        )  # fmt: skip
+        )
         try:
             root = etree.fromstring(data, parser)
         except etree.XMLSyntaxError as error:
-            raise refused(say("A part of the file cannot be read: %(name)s.", name=name)) from error
+            raise refused(msg("A part of the file cannot be read: %(name)s.", name=name)) from error
         if root.getroottree().docinfo.internalDTD is not None:
             raise refused(
-                say("A part of the file has a document type, which no Word file has: %(name)s.", name=name)
+                msg("A part of the file has a document type, which no Word file has: %(name)s.", name=name)
             )
         return root

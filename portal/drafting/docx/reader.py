@@ -7,10 +7,19 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from portal.core.gc_pause import no_search_for_cycles
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.drafting.docx.accepted_text import Found, Text, Unplaced
 from portal.drafting.docx.alignment import placed
-from portal.drafting.docx.char_stream import Atom, By, Loose, Reader, Remark, by_of, tag, words_of
+from portal.drafting.docx.char_stream import (
+    ChangeAuthor,
+    Loose,
+    Reader,
+    Remark,
+    TrackedChar,
+    by_of,
+    tag,
+    words_of,
+)
 from portal.drafting.docx.package import Opened, refused
 from portal.drafting.docx.structure import DIGEST_NAME, PassageKind, W, bookmarks, passages
 from portal.drafting.text.alignment import Place
@@ -32,7 +41,7 @@ class Comment:
     place: Place
     quoted: str
     text: str
-    by: By
+    by: ChangeAuthor
 
 
 @dataclass(frozen=True)
@@ -68,14 +77,14 @@ def read(file: Opened, document: Document, revision: int) -> Reading:
     try:
         stream = reader.stream(file.body)
     except OverflowError as error:
-        raise refused(say("The file has far more text than a letter can have.")) from error
+        raise refused(msg("The file has far more text than a letter can have.")) from error
     if sum(one.ends is not None for one in stream) > MAX_PARAGRAPHS:
-        raise refused(say("The file has far more text than a letter can have."))
+        raise refused(msg("The file has far more text than a letter can have."))
     some = passages(document, revision)
-    untracked = By(file.about.get("lastModifiedBy", ""), None, tracked=False)
+    untracked = ChangeAuthor(file.about.get("lastModifiedBy", ""), None, tracked=False)
     text = Text(some, placed(stream, some, bookmarks(some), untracked), untracked)
     if not text.languages:
-        raise refused(say("This is another text: none of the letter’s passages is in the file."))
+        raise refused(msg("This is another text: none of the letter’s passages is in the file."))
     text.settle()
     changes = sorted(text.changes(), key=lambda one: one[0])
     comments, lost = _comments(remarks, text)
@@ -114,17 +123,17 @@ def _comments(remarks: Mapping[str, Remark], text: Text) -> tuple[list[Comment],
             passage = None if number is None else text.some[number]
         if passage is None or passage.kind is PassageKind.guide:
             lost.append(
-                Unplaced(remark.text, say("The comment is on nothing that is in the letter."), remark.by)
+                Unplaced(remark.text, msg("The comment is on nothing that is in the letter."), remark.by)
             )
         elif len(remark.text) > MAX_COMMENT:
-            why = say("A comment has at most %(most)s characters.", most=MAX_COMMENT)
+            why = msg("A comment has at most %(most)s characters.", most=MAX_COMMENT)
             lost.append(Unplaced(remark.text, why, remark.by))
         elif remark.text:
             found.append(Comment(passage.language, passage.place, words, remark.text, remark.by))
     return found, lost
 
 
-def _quoted(atoms: Sequence[Atom]) -> str:
+def _quoted(atoms: Sequence[TrackedChar]) -> str:
     """The longest piece of the commented words that stands in the revision without marks between."""
     pieces = [""]
     last: int | None = None
@@ -143,9 +152,9 @@ def _quoted(atoms: Sequence[Atom]) -> str:
 def _loose(some: Sequence[Loose]) -> Iterator[Unplaced]:
     for one in some:
         if one.text.strip():
-            yield Unplaced(one.text.strip(), say("It stands in a text box."), one.by)
+            yield Unplaced(one.text.strip(), msg("It stands in a text box."), one.by)
         elif not one.text:
-            yield Unplaced("", say("A letter has no pictures."), one.by)
+            yield Unplaced("", msg("A letter has no pictures."), one.by)
 
 
 def _elsewhere(parts: Sequence[Any]) -> Iterator[Unplaced]:
@@ -153,4 +162,4 @@ def _elsewhere(parts: Sequence[Any]) -> Iterator[Unplaced]:
     for part in parts:
         for one in part.iter(f"{{{W}}}ins"):
             if text := words_of(one).strip():
-                yield Unplaced(text, say("It stands in the head or foot of the page."), by_of(one))
+                yield Unplaced(text, msg("It stands in the head or foot of the page."), by_of(one))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Final
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.lib.storage.store import FileStore
 
 KEPT: Final = timedelta(days=1)
@@ -17,14 +17,14 @@ class Waiting:
     def __init__(self, passing: FileStore) -> None:
         self._files = passing.below("word")
 
-    def of(self, act: Act) -> FileStore:
+    def of(self, act: Actor) -> FileStore:
         """Those that the acting member gave: who knows the digest of another's still cannot open it."""
         return self._files.below(act.member_id or "association")
 
-    def is_past(self, act: Act) -> bool:
+    def is_past(self, act: Actor) -> bool:
         """Whether `sweep` would remove something: a look."""
         return self._files.has_older(act.at - KEPT)
 
-    def sweep(self, act: Act) -> None:
+    def sweep(self, act: Actor) -> None:
         """Remove the files that nobody confirmed or threw away in time."""
         self._files.forget_older(act.at - KEPT)

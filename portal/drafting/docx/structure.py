@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.drafting.text.alignment import Place
 from portal.drafting.text.document import Block, BlockKind, Document
 from portal.drafting.text.markup import SpanKind, spans
@@ -69,7 +69,7 @@ NOTE_MARK: Final = "\ufffc"
 
 def guide(language: str, revision: int) -> str:
     """How the file comes back: the first line of each language."""
-    return say(
+    return msg(
         "Change the text here as you are used to, with changes tracked, and comment where you like. Then"
         " open revision %(n)s in the portal and choose “Upload your edited Word file”.",
         n=revision,

@@ -67,4 +67,4 @@ STYLES: Final = (
     + _style("character", "Emphasis", "Emphasis", "<w:qFormat/><w:rPr><w:i/></w:rPr>")
     + _style("character", "Strong", "Strong", "<w:qFormat/><w:rPr><w:b/></w:rPr>")
     + "</w:styles>\n"
-)  # fmt: skip
+)

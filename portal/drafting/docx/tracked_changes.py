@@ -13,12 +13,12 @@ from itertools import groupby, pairwise
 from typing import Final
 
 from portal.drafting.docx.alignment import differences
-from portal.drafting.docx.char_stream import Atom, By, State
+from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
 from portal.drafting.docx.structure import Char, Passage, PassageKind, chars_of
 from portal.drafting.text import markup
 from portal.drafting.text.edits import Change, ChangeKind, Clash, applied, reworded
 from portal.drafting.text.markup import Span, SpanKind
-from portal.drafting.text.plain_text import Edited
+from portal.drafting.text.plain_text import ParsedText
 
 _SUBJECT: Final = ("", "")
 
@@ -32,36 +32,36 @@ class Marks(StrEnum):
     """Of a footnote: every sign of the markup stands for itself."""
 
 
-NOBODY: Final = By("", None, tracked=False)
+NOBODY: Final = ChangeAuthor("", None, tracked=False)
 
 
 @dataclass(frozen=True)
 class Step:
     """One character of a passage: kept, taken out or put in. ``char`` is the passage's own, if it is."""
 
-    state: State
+    state: ChangeState
     text: str
-    by: By | None = None
+    by: ChangeAuthor | None = None
     char: Char | None = None
     emphasis: bool = False
-    note: Sequence[Atom] | None = None
+    note: Sequence[TrackedChar] | None = None
 
 
-def step_of(atom: Atom) -> Step:
+def step_of(atom: TrackedChar) -> Step:
     """A character of the file as a step."""
     emphasis = atom.emphasis if atom.char is None else atom.char.emphasis
     return Step(atom.state, atom.text, atom.by, atom.char, emphasis, atom.note)
 
 
-def steps_between(chars: Sequence[Char], atoms: Sequence[Atom], by: By) -> list[Step]:
+def steps_between(chars: Sequence[Char], atoms: Sequence[TrackedChar], by: ChangeAuthor) -> list[Step]:
     """The steps from a text to another by comparing them; *by* is who did it where the file does not say."""
     found, after = [], iter(atoms)
     for state, place in differences("".join(one.text for one in chars), "".join(one.text for one in atoms)):
-        if state is State.added:
+        if state is ChangeState.added:
             atom = next(after)
             found.append(Step(state, atom.text, atom.by or by, None, atom.emphasis, atom.note))
         else:
-            note = next(after).note if state is State.same else None
+            note = next(after).note if state is ChangeState.same else None
             char = chars[place]
             found.append(Step(state, char.text, by, char, char.emphasis, note))
     return found
@@ -72,7 +72,7 @@ def steps_between(chars: Sequence[Char], atoms: Sequence[Atom], by: By) -> list[
 
 def source_of(steps: Sequence[Step], kind: PassageKind) -> str:
     """The source of all that is left after *steps*: words, emphasis and footnotes, without blanks around."""
-    left = [one for one in steps if one.state is not State.gone]
+    left = [one for one in steps if one.state is not ChangeState.gone]
     if kind in {PassageKind.subject, PassageKind.heading}:
         return "".join(one.text for one in left if one.note is None).strip()
     pieces: list[Span] = []
@@ -93,13 +93,13 @@ def source_of(steps: Sequence[Step], kind: PassageKind) -> str:
 def note_text(step: Step) -> str:
     """What a footnote says once all changes are accepted."""
     return "".join(
-        one.text for one in step.note or () if one.state is not State.gone and not one.note
+        one.text for one in step.note or () if one.state is not ChangeState.gone and not one.note
     ).strip()
 
 
 def _left(steps: Sequence[Step]) -> list[str]:
     """What is read after *steps*, character by character, a footnote by its text."""
-    left = [one for one in steps if one.state is not State.gone]
+    left = [one for one in steps if one.state is not ChangeState.gone]
     return [one.text if one.note is None else f"^{note_text(one)}" for one in left]
 
 
@@ -116,7 +116,7 @@ def _read(source: str, *, marked: bool) -> list[str]:
 # --- changes --------------------------------------------------------------------------------------
 
 
-def rewordings(passage: Passage, steps: Sequence[Step]) -> list[tuple[Change, By]]:
+def rewordings(passage: Passage, steps: Sequence[Step]) -> list[tuple[Change, ChangeAuthor]]:
     """The changes that *steps* make of the passage, one for what a person replaced at one place."""
     steps = _trimmed(steps)
     marked = passage.kind in {PassageKind.paragraph, PassageKind.demand}
@@ -140,40 +140,40 @@ def rewordings(passage: Passage, steps: Sequence[Step]) -> list[tuple[Change, By
 
 def changed(source: str, *changes: Change) -> str:
     """*source* after *changes* that are all about it. Raises `Clash`."""
-    return applied(Edited(source, ()), [replace(one, place=_SUBJECT) for one in changes]).subject
+    return applied(ParsedText(source, ()), [replace(one, place=_SUBJECT) for one in changes]).subject
 
 
 def _trimmed(steps: Sequence[Step]) -> list[Step]:
     """No text of a letter begins or ends with a blank: it goes with what stood beside it."""
     result = list(steps)
     for order in (range(len(result)), range(len(result) - 1, -1, -1)):
-        by: By | None = None
+        by: ChangeAuthor | None = None
         for place in order:
             one = result[place]
-            if one.state is not State.gone:
+            if one.state is not ChangeState.gone:
                 if not one.text.isspace():
                     break
-                if one.state is State.added:
-                    result[place] = replace(one, text="", state=State.gone)
+                if one.state is ChangeState.added:
+                    result[place] = replace(one, text="", state=ChangeState.gone)
                 else:
                     result[place] = replace(
-                        one, state=State.gone, by=by or _next_by(result, place, order.step)
+                        one, state=ChangeState.gone, by=by or _next_by(result, place, order.step)
                     )
             by = one.by or by
     return [one for one in result if one.text]
 
 
-def _next_by(steps: Sequence[Step], place: int, way: int) -> By:
+def _next_by(steps: Sequence[Step], place: int, way: int) -> ChangeAuthor:
     """Who changed what comes after a blank that is at the edge now."""
     rest = steps[place:] if way > 0 else steps[place::-1]
-    return next((one.by for one in rest if one.by is not None and one.state is not State.same), NOBODY)
+    return next((one.by for one in rest if one.by is not None and one.state is not ChangeState.same), NOBODY)
 
 
-def _changes(passage: Passage, steps: Sequence[Step], marks: Marks) -> Iterator[tuple[Change, By]]:
+def _changes(passage: Passage, steps: Sequence[Step], marks: Marks) -> Iterator[tuple[Change, ChangeAuthor]]:
     before: Char | None = None
     own = [one.char for one in steps if one.char is not None]
     at = 0
-    for by, some in groupby(steps, lambda one: None if one.state is State.same else _who(one.by)):
+    for by, some in groupby(steps, lambda one: None if one.state is ChangeState.same else _who(one.by)):
         group = list(some)
         count = sum(one.char is not None for one in group)
         if by is None:
@@ -189,26 +189,27 @@ def _changes(passage: Passage, steps: Sequence[Step], marks: Marks) -> Iterator[
         before = own[at - 1] if at else None
 
 
-def _who(by: By | None) -> tuple[str, bool]:
+def _who(by: ChangeAuthor | None) -> tuple[str, bool]:
     """Changes next to each other are one if the same person made them."""
     return (by.author, by.tracked) if by else ("", False)
 
 
-def _note_changes(passage: Passage, step: Step) -> Iterator[tuple[Change, By]]:
+def _note_changes(passage: Passage, step: Step) -> Iterator[tuple[Change, ChangeAuthor]]:
     """What was changed inside a footnote that stayed."""
     assert step.char is not None
     assert step.char.note is not None
     chars, atoms = step.char.note, step.note or ()
-    before = [one for one in atoms if one.state is not State.added]
+    before = [one for one in atoms if one.state is not ChangeState.added]
     if "".join(one.text for one in before).strip() == "".join(one.text for one in chars):
         own = iter(chars)
         steps = [
-            step_of(one) if one.state is State.added else replace(step_of(one), char=char)
+            step_of(one) if one.state is ChangeState.added else replace(step_of(one), char=char)
             for one in atoms
-            if (char := None if one.state is State.added else next(own, None)) or one.state is State.added
+            if (char := None if one.state is ChangeState.added else next(own, None))
+            or one.state is ChangeState.added
         ]
     else:
-        steps = steps_between(chars, [one for one in atoms if one.state is not State.gone], NOBODY)
+        steps = steps_between(chars, [one for one in atoms if one.state is not ChangeState.gone], NOBODY)
     if note_text(step):
         yield from _changes(passage, _trimmed(steps), Marks.inside)
     else:
@@ -224,7 +225,7 @@ def _change(
 ) -> Change:
     """One replacement; *before* and *after* are the passage's characters around it."""
     gone = [one.char for one in group if one.char is not None]
-    added = [one for one in group if one.state is State.added]
+    added = [one for one in group if one.state is ChangeState.added]
     if marks is not Marks.all:
         start = gone[0].start if gone else before.end if before else after.start if after else 0
         end = gone[-1].end if gone else start

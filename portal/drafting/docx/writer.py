@@ -17,7 +17,7 @@ from typing import Any, Final
 from lxml import etree
 from lxml.builder import ElementMaker
 
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.drafting.docx.structure import (
     CONTENT_TYPES,
     CUSTOM,
@@ -178,9 +178,17 @@ class _Body:
             reference,
             _val("type", "nextPage"),
             _set(_w.pgSz(), w="11906", h="16838"),
-            _set(_w.pgMar(), top="1701", right="1418", bottom="1418", left="1418", header="794", footer="709",
-                 gutter="0"),
-        )  # fmt: skip
+            _set(
+                _w.pgMar(),
+                top="1701",
+                right="1418",
+                bottom="1418",
+                left="1418",
+                header="794",
+                footer="709",
+                gutter="0",
+            ),
+        )
         if last:
             self.root.append(section)
         else:
@@ -245,7 +253,7 @@ def _separators() -> Iterator[Any]:
 
 def _header(subject: str, language: str, revision: int) -> Any:
     """The subject and the revision on the left, the page's number on the right."""
-    what = say("Revision %(n)s", n=revision) if revision else say("Draft")
+    what = msg("Revision %(n)s", n=revision) if revision else msg("Draft")
     left = f"{what.render(language)} · {subject}"
     pages: list[Any] = []
     for name, before in (("PAGE", ""), ("NUMPAGES", " / ")):

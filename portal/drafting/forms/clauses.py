@@ -23,7 +23,7 @@ from portal.drafting.composition.custom_clauses import MAX_ID, MAX_NOTE, MAX_TEX
 from portal.drafting.composition.library import MAX_REASON
 from portal.drafting.filters import JURISDICTION_WORDS, PURPOSE_WORDS, TONE_WORDS
 from portal.web.context import language
-from portal.web.forms import Form, a_year_in_reach
+from portal.web.forms import Form, validate_year
 
 LANGUAGES: Final = ("en", "ja")
 """The languages in which the association writes clauses."""
@@ -61,8 +61,8 @@ class ClauseForm(Form):
     source = StringField(_l("Where it was read"), [Optional(), Length(max=MAX_NOTE)])
     source_url = StringField(_l("Its web address"), [Optional(), Length(max=MAX_NOTE)])
     contested_by = StringField(_l("Who contests it, and how"), [Optional(), Length(max=MAX_NOTE)])
-    valid_from = DateField(_l("Holds from"), [Optional(), a_year_in_reach])
-    valid_until = DateField(_l("Holds until"), [Optional(), a_year_in_reach])
+    valid_from = DateField(_l("Holds from"), [Optional(), validate_year])
+    valid_until = DateField(_l("Holds until"), [Optional(), validate_year])
     optional = RadioField(_l("Which letters have it"), default="yes")
     order = IntegerField(
         _l("Place among clauses of its purpose"), [InputRequired(), NumberRange(0, 999)], default=50

@@ -12,8 +12,8 @@ from wtforms import TextAreaField as AreaField
 from wtforms.validators import Length, Optional
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
-from portal.core.errors import Problem
-from portal.core.i18n.messages import Sentence
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage
 from portal.drafting.composition.brief import MAX_BYTES
 from portal.drafting.wizard.fields import CHOOSE, Group, Kind, Question, concerned, typed_of
 from portal.web.forms import Form
@@ -68,8 +68,8 @@ def _field(one: Question, language: str) -> Any:
     return kind(label, validators=[Length(max=MAX_BYTES)], render_kw=lang, **more)
 
 
-def _words(words: str | Sentence, language: str) -> str:
-    return words.render(language) if isinstance(words, Sentence) else words
+def _words(words: str | LazyMessage, language: str) -> str:
+    return words.render(language) if isinstance(words, LazyMessage) else words
 
 
 def answers_of(form: Form, groups: Iterable[Group]) -> dict[str, Any]:
@@ -77,7 +77,9 @@ def answers_of(form: Form, groups: Iterable[Group]) -> dict[str, Any]:
     return {one.name: form[one.name].data for group in groups for one in group.questions}
 
 
-def tell(form: Form, groups: Sequence[Group], problems: Iterable[Problem], language: str) -> list[Problem]:
+def tell(
+    form: Form, groups: Sequence[Group], problems: Iterable[FieldError], language: str
+) -> list[FieldError]:
     """Put each problem at its field; what is left belongs to none."""
     left = []
     for problem in problems:
@@ -89,7 +91,7 @@ def tell(form: Form, groups: Sequence[Group], problems: Iterable[Problem], langu
     return left
 
 
-def is_answered_badly(groups: Sequence[Group], problems: Iterable[Problem]) -> bool:
+def is_answered_badly(groups: Sequence[Group], problems: Iterable[FieldError]) -> bool:
     """Whether a problem is with something that was typed, and not with what is still to come."""
     return any(one is not None and one.value for one in (concerned(groups, each) for each in problems))
 
@@ -101,7 +103,9 @@ def sent_rows(path: str) -> int:
     return max((int(place) for place in places if place.isdecimal() and len(place) <= 2), default=0)
 
 
-def differing(mine: Sequence[Group], theirs: Sequence[Group]) -> list[tuple[Sentence, Sentence | None, Any]]:
+def differing(
+    mine: Sequence[Group], theirs: Sequence[Group]
+) -> list[tuple[LazyMessage, LazyMessage | None, Any]]:
     """What somebody else saved where it is not what was typed: label, heading of its group, values."""
     typed: Mapping[str, Any] = {one.path: typed_of(one) for group in mine for one in group.questions}
     found = []

@@ -11,15 +11,15 @@ from typing import Final
 import holidays
 
 from portal.core.i18n.dates import locale_of, on
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.antitrust.screening import MEANINGS, touched
 from portal.drafting.composition.clauses import usable
 from portal.drafting.readiness.context import (
+    CheckContext,
+    CheckResult,
     Given,
-    Item,
     Passage,
-    Reading,
-    Standing,
+    Severity,
     admissions,
     folded,
     line_item,
@@ -30,7 +30,7 @@ from portal.drafting.readiness.context import (
 # --- facts ----------------------------------------------------------------------------------------
 
 
-def facts(reading: Reading) -> Iterator[Item]:
+def facts(reading: CheckContext) -> Iterator[CheckResult]:
     """Where facts are told, each paragraph in own words has an exhibit or says that it is believed."""
     for language in reading.languages:
         passages = [one for one in reading.of(language) if not one.is_demand]
@@ -43,47 +43,47 @@ def facts(reading: Reading) -> Iterator[Item]:
                 and one.place not in shown
                 and not matches("belief", one)
             ):
-                sentence = say("Name the exhibit that shows this, or say that the members believe it.")
-                yield one.item("facts", Standing.mind, sentence)
+                sentence = msg("Name the exhibit that shows this, or say that the members believe it.")
+                yield one.item("facts", Severity.mind, sentence)
 
 
-def exhibits(reading: Reading) -> Iterator[Item]:
+def exhibits(reading: CheckContext) -> Iterator[CheckResult]:
     """Every exhibit that the text names is there."""
     for one in reading.passages:
         for number in sorted(one.exhibits - reading.given.exhibits):
-            sentence = say("The campaign has no exhibit %(n)s.", n=number)
-            yield one.item("exhibits", Standing.stop, sentence, "exhibits")
+            sentence = msg("The campaign has no exhibit %(n)s.", n=number)
+            yield one.item("exhibits", Severity.stop, sentence, "exhibits")
 
 
-def slots(reading: Reading) -> Iterator[Item]:
+def slots(reading: CheckContext) -> Iterator[CheckResult]:
     """Nothing is still to be filled in."""
     empty = pattern("slots", "any")
     assert empty is not None
     for line in reading.lines:
         if found := empty.search(folded(line[1])):
-            yield line_item("slots", Standing.stop, _open(found), line)
+            yield line_item("slots", Severity.stop, _open(found), line)
     for one in reading.passages:
         if found := empty.search(one.text):
-            yield one.item("slots", Standing.stop, _open(found))
+            yield one.item("slots", Severity.stop, _open(found))
 
 
-def _open(found: re.Match[str]) -> Sentence:
-    return say("“%(words)s” is still to be filled in.", words=found[0])
+def _open(found: re.Match[str]) -> LazyMessage:
+    return msg("“%(words)s” is still to be filled in.", words=found[0])
 
 
 # --- languages ------------------------------------------------------------------------------------
 
 
-def languages(reading: Reading) -> Iterator[Item]:
+def languages(reading: CheckContext) -> Iterator[CheckResult]:
     """All languages that the brief asks for, with the same parts, and none of them left untranslated."""
     document = reading.given.document
     first, *others = reading.languages
     for language in reading.given.brief.languages:
         if language not in document.languages:
-            yield Item(
+            yield CheckResult(
                 "languages",
-                Standing.stop,
-                say("The letter lacks a language that the brief asks for."),
+                Severity.stop,
+                msg("The letter lacks a language that the brief asks for."),
                 "text",
                 None,
                 language,
@@ -97,13 +97,13 @@ def languages(reading: Reading) -> Iterator[Item]:
                 only = there or ours
                 assert only is not None
                 yield only.item(
-                    "languages", Standing.stop, say("This passage stands in one of the languages only.")
+                    "languages", Severity.stop, msg("This passage stands in one of the languages only.")
                 )
             elif _shape(there) != _shape(ours):
-                sentence = say("The number or the deadline is another one in the other language.")
-                yield ours.item("languages", Standing.stop, sentence)
+                sentence = msg("The number or the deadline is another one in the other language.")
+                yield ours.item("languages", Severity.stop, sentence)
             elif there.text == ours.text or not _is_written_in(language, ours.text):
-                yield ours.item("languages", Standing.stop, say("This passage is not translated."))
+                yield ours.item("languages", Severity.stop, msg("This passage is not translated."))
 
 
 def _shape(one: Passage) -> tuple[object, ...]:
@@ -118,7 +118,7 @@ def _is_written_in(language: str, text: str) -> bool:
     return language.partition("-")[0] != "en" or kana * 4 < len(text)
 
 
-def numbers(reading: Reading) -> Iterator[Item]:
+def numbers(reading: CheckContext) -> Iterator[CheckResult]:
     """Dates, articles, exhibits, amounts and periods of a section are the same in every language."""
     said = {
         (language, section.id): {
@@ -141,37 +141,37 @@ def numbers(reading: Reading) -> Iterator[Item]:
         ]
         for figure in one.figures:
             if any(figure.key not in other for other in others):
-                sentence = say("“%(words)s” does not stand in the other language.", words=figure.written)
-                yield one.item("numbers", Standing.stop, sentence)
+                sentence = msg("“%(words)s” does not stand in the other language.", words=figure.written)
+                yield one.item("numbers", Severity.stop, sentence)
 
 
 # --- clauses --------------------------------------------------------------------------------------
 
 
-def clauses(reading: Reading) -> Iterator[Item]:
+def clauses(reading: CheckContext) -> Iterator[CheckResult]:
     """No passage is from a clause that nobody has verified or released."""
     for one in reading.of(reading.languages[0]):
         wrong = None if one.source is None else usable(one.source, reading.given.today)
         if wrong is not None:
-            yield one.item("clauses", Standing.stop, wrong, "clauses")
+            yield one.item("clauses", Severity.stop, wrong, "clauses")
 
 
-def hedges(reading: Reading) -> Iterator[Item]:
+def hedges(reading: CheckContext) -> Iterator[CheckResult]:
     """Where the law is contested, the words that say so are still there."""
     for one in reading.passages:
         for words in one.source.keep.get(one.language, ()) if one.source else ():
             if folded(words) not in one.text:
-                sentence = say(
+                sentence = msg(
                     "“%(words)s” was taken out; without it the letter says more than the law does.",
                     words=words,
                 )
-                yield one.item("hedges", Standing.mind, sentence)
+                yield one.item("hedges", Severity.mind, sentence)
 
 
 # --- deadlines ------------------------------------------------------------------------------------
 
 
-def deadlines(reading: Reading) -> Iterator[Item]:
+def deadlines(reading: CheckContext) -> Iterator[CheckResult]:
     """A demand is due after the letter can be sent, on a day on which the addressee works."""
     given = reading.given
     for one in reading.of(reading.languages[0]):
@@ -179,14 +179,14 @@ def deadlines(reading: Reading) -> Iterator[Item]:
         if day is None:
             continue
         if day <= given.today:
-            sentence = say("It is due on %(day)s, before the letter can be sent.", day=on(day))
-            yield one.item("deadlines", Standing.stop, sentence)
+            sentence = msg("It is due on %(day)s, before the letter can be sent.", day=on(day))
+            yield one.item("deadlines", Severity.stop, sentence)
         elif given.due is not None and day <= given.due:
-            sentence = say("It is due on %(day)s, before the vote ends.", day=on(day))
-            yield one.item("deadlines", Standing.mind, sentence)
+            sentence = msg("It is due on %(day)s, before the vote ends.", day=on(day))
+            yield one.item("deadlines", Severity.mind, sentence)
         elif not is_working_day(day, given.country):
-            sentence = say("It is due on %(day)s, when the addressee does not work.", day=on(day))
-            yield one.item("deadlines", Standing.mind, sentence)
+            sentence = msg("It is due on %(day)s, when the addressee does not work.", day=on(day))
+            yield one.item("deadlines", Severity.mind, sentence)
 
 
 def is_working_day(day: date, country: str) -> bool:
@@ -223,16 +223,25 @@ def _names_of_countries(language: str) -> Mapping[str, str]:
 
 
 _USUAL: Final = {
-    "usa": "US", "u.s.a": "US", "united states of america": "US", "米国": "US", "アメリカ": "US",
-    "uk": "GB", "u.k": "GB", "england": "GB", "scotland": "GB", "英国": "GB",
-    "the netherlands": "NL", "日本国": "JP",
-}  # fmt: skip
+    "usa": "US",
+    "u.s.a": "US",
+    "united states of america": "US",
+    "米国": "US",
+    "アメリカ": "US",
+    "uk": "GB",
+    "u.k": "GB",
+    "england": "GB",
+    "scotland": "GB",
+    "英国": "GB",
+    "the netherlands": "NL",
+    "日本国": "JP",
+}
 
 
 # --- what must not be said ------------------------------------------------------------------------
 
 
-def admitted(reading: Reading) -> Iterator[Item]:
+def admitted(reading: CheckContext) -> Iterator[CheckResult]:
     """Words that admit or waive something, and those by which a letter could not be shown to a court."""
     for entry in admissions():
         for line in reading.lines:
@@ -243,19 +252,19 @@ def admitted(reading: Reading) -> Iterator[Item]:
                 yield one.item("admits", entry.standing, _risky(found))
 
 
-def _risky(found: re.Match[str]) -> Sentence:
-    return say("“%(words)s” can be read as giving something up; have it looked at.", words=found[0])
+def _risky(found: re.Match[str]) -> LazyMessage:
+    return msg("“%(words)s” can be read as giving something up; have it looked at.", words=found[0])
 
 
-def competition(reading: Reading) -> Iterator[Item]:
+def competition(reading: CheckContext) -> Iterator[CheckResult]:
     """Words that could touch competition law have been cleared by counsel."""
     given = reading.given
     for line in reading.lines:
         if sentence := _not_clear(line[1], line[0], given):
-            yield line_item("competition", Standing.stop, sentence, line, _whose_turn(line[1], given))
+            yield line_item("competition", Severity.stop, sentence, line, _whose_turn(line[1], given))
     for one in reading.passages:
         if sentence := _not_clear(one.block.text, one.language, given):
-            yield one.item("competition", Standing.stop, sentence, _whose_turn(one.block.text, given))
+            yield one.item("competition", Severity.stop, sentence, _whose_turn(one.block.text, given))
 
 
 def _whose_turn(text: str, given: Given) -> str:
@@ -265,27 +274,27 @@ def _whose_turn(text: str, given: Given) -> str:
     return "wording" if text in given.asked else "counsel"
 
 
-def _not_clear(text: str, language: str, given: Given) -> Sentence | None:
+def _not_clear(text: str, language: str, given: Given) -> LazyMessage | None:
     """Why *text* may not be put to the vote; None where it may."""
     found = touched(text, language)
     if not found or text in given.cleared:
         return None
     if text in given.refused:
-        return say("Counsel refused these words: %(reason)s", reason=given.refused[text])
+        return msg("Counsel refused these words: %(reason)s", reason=given.refused[text])
     meaning = MEANINGS[found[0].concerns[0]]
     if text in given.asked:
-        return say("This could be read as %(meaning)s; it waits for counsel.", meaning=meaning)
-    return say("This could be read as %(meaning)s; counsel has to clear it.", meaning=meaning)
+        return msg("This could be read as %(meaning)s; it waits for counsel.", meaning=meaning)
+    return msg("This could be read as %(meaning)s; counsel has to clear it.", meaning=meaning)
 
 
-def flagships(reading: Reading) -> Iterator[Item]:
+def flagships(reading: CheckContext) -> Iterator[CheckResult]:
     """Members that are to be named early on take part."""
     chosen = reading.given.brief.coalition.flagships
     if not chosen:
-        sentence = say("No well-known member or work is highlighted; a letter with such names is read first.")
-        yield Item("flagships", Standing.mind, sentence, "brief")
+        sentence = msg("No well-known member or work is highlighted; a letter with such names is read first.")
+        yield CheckResult("flagships", Severity.mind, sentence, "brief")
     joined = {folded(name) for names in reading.given.members for name in names.values()}
     for one in chosen:
         if folded(one.member) not in joined:
-            sentence = say("%(name)s is to be named early on but does not take part.", name=one.member)
-            yield Item("flagships", Standing.mind, sentence, "brief")
+            sentence = msg("%(name)s is to be named early on but does not take part.", name=one.member)
+            yield CheckResult("flagships", Severity.mind, sentence, "brief")

@@ -6,25 +6,33 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.clauses import Purpose
-from portal.drafting.readiness.context import Item, Passage, Reading, Standing, folded, matches, pattern
+from portal.drafting.readiness.context import (
+    CheckContext,
+    CheckResult,
+    Passage,
+    Severity,
+    folded,
+    matches,
+    pattern,
+)
 
 FEW: Final = 6
 """With more demands than that, a letter is answered on the easiest of them."""
 
 
 def _lacking(
-    reading: Reading, code: str, sentence: Sentence, has: Callable[[tuple[Passage, ...], str], bool]
-) -> Iterator[Item]:
+    reading: CheckContext, code: str, sentence: LazyMessage, has: Callable[[tuple[Passage, ...], str], bool]
+) -> Iterator[CheckResult]:
     """An item for the first language whose passages do not have it."""
     for language in reading.languages:
         if not has(reading.of(language), language):
-            yield Item(code, Standing.mind, sentence, "text", language=language)
+            yield CheckResult(code, Severity.mind, sentence, "text", language=language)
             return
 
 
-def sender(reading: Reading) -> Iterator[Item]:
+def sender(reading: CheckContext) -> Iterator[CheckResult]:
     """The association by its name, and that it writes for others."""
     names = {folded(name) for name in reading.given.association.values()}
 
@@ -33,11 +41,11 @@ def sender(reading: Reading) -> Iterator[Item]:
         named = any(name in one.text for one in own for name in names)
         return named and any(matches("elements.sender", one) for one in own)
 
-    sentence = say("The letter does not say who writes, and on whose behalf.")
+    sentence = msg("The letter does not say who writes, and on whose behalf.")
     yield from _lacking(reading, "sender", sentence, has)
 
 
-def categories(reading: Reading) -> Iterator[Item]:
+def categories(reading: CheckContext) -> Iterator[CheckResult]:
     """In which fields those work for whom the letter speaks: in the text, or printed from the record."""
     if reading.given.brief.coalition.categories:
         return
@@ -50,11 +58,11 @@ def categories(reading: Reading) -> Iterator[Item]:
         )
         return any(field.strip() in own for field in fields if field.strip())
 
-    sentence = say("The letter does not say in which fields the members work.")
+    sentence = msg("The letter does not say in which fields the members work.")
     yield from _lacking(reading, "categories", sentence, has)
 
 
-def product(reading: Reading) -> Iterator[Item]:
+def product(reading: CheckContext) -> Iterator[CheckResult]:
     """One product or release by its name, with its date."""
     names = reading.given.brief.product.names
 
@@ -65,22 +73,22 @@ def product(reading: Reading) -> Iterator[Item]:
             if one.is_of(Purpose.trigger)
         )
 
-    sentence = say(
+    sentence = msg(
         "The letter does not name the product that is its reason together with the day of its release."
     )
     yield from _lacking(reading, "product", sentence, has)
 
 
-def example(reading: Reading) -> Iterator[Item]:
+def example(reading: CheckContext) -> Iterator[CheckResult]:
     """Something observed, with its exhibit."""
 
     def has(passages: tuple[Passage, ...], _language: str) -> bool:
         return any(one.exhibits for one in passages if not one.is_demand)
 
-    yield from _lacking(reading, "example", say("The letter has no observed example with its exhibit."), has)
+    yield from _lacking(reading, "example", msg("The letter has no observed example with its exhibit."), has)
 
 
-def law(reading: Reading) -> Iterator[Item]:
+def law(reading: CheckContext) -> Iterator[CheckResult]:
     """For each jurisdiction that is pleaded, its law by name and the number of a provision."""
     for jurisdiction in reading.given.brief.jurisdictions:
 
@@ -94,19 +102,19 @@ def law(reading: Reading) -> Iterator[Item]:
                 for figure in one.figures
             )
 
-        sentence = say("The letter names no provision of the law it pleads: %(law)s.", law=LAWS[jurisdiction])
+        sentence = msg("The letter names no provision of the law it pleads: %(law)s.", law=LAWS[jurisdiction])
         yield from _lacking(reading, "law", sentence, has)
 
 
 LAWS: Final = {
-    "jp": say("the law of Japan"),
-    "eu": say("the law of the European Union"),
-    "uk": say("the law of the United Kingdom"),
-    "us": say("the law of the United States"),
+    "jp": msg("the law of Japan"),
+    "eu": msg("the law of the European Union"),
+    "uk": msg("the law of the United Kingdom"),
+    "us": msg("the law of the United States"),
 }
 
 
-def frame(reading: Reading) -> Iterator[Item]:
+def frame(reading: CheckContext) -> Iterator[CheckResult]:
     """An answer to each argument of the other side that the brief names, and to one at least."""
     for wanted in reading.given.brief.frames or ("any",):
 
@@ -123,9 +131,9 @@ def frame(reading: Reading) -> Iterator[Item]:
             )
 
         sentence = (
-            say("The letter answers none of the other side’s arguments.")
+            msg("The letter answers none of the other side’s arguments.")
             if wanted == "any"
-            else say("The letter does not answer an argument that the brief names: %(frame)s.", frame=wanted)
+            else msg("The letter does not answer an argument that the brief names: %(frame)s.", frame=wanted)
         )
         yield from _lacking(reading, "frame", sentence, has)
 
@@ -135,28 +143,28 @@ def _sections_with_exhibits(passages: tuple[Passage, ...]) -> set[str]:
     return {one.section.id for one in passages if one.exhibits}
 
 
-def talks(reading: Reading) -> Iterator[Item]:
+def talks(reading: CheckContext) -> Iterator[CheckResult]:
     """An open door."""
 
     def has(passages: tuple[Passage, ...], _language: str) -> bool:
         return any(matches("elements.talks", one) for one in passages if one.is_of(Purpose.talks))
 
-    yield from _lacking(reading, "talks", say("The letter offers no talks."), has)
+    yield from _lacking(reading, "talks", msg("The letter offers no talks."), has)
 
 
-def demands(reading: Reading) -> Iterator[Item]:
+def demands(reading: CheckContext) -> Iterator[CheckResult]:
     """Some, and few; their numbers are the document's own rule."""
     count = len(reading.given.document.demands(reading.languages[0]))
     if not count:
-        yield Item("demands", Standing.stop, say("The letter demands nothing."), "text")
+        yield CheckResult("demands", Severity.stop, msg("The letter demands nothing."), "text")
     elif count > FEW:
-        sentence = say(
+        sentence = msg(
             "The letter has %(n)s demands; the fewer there are, the harder it is to pass one over.", n=count
         )
-        yield Item("demands", Standing.mind, sentence, "text")
+        yield CheckResult("demands", Severity.mind, sentence, "text")
 
 
-def concrete(reading: Reading) -> Iterator[Item]:
+def concrete(reading: CheckContext) -> Iterator[CheckResult]:
     """Each demand says what is to be done, to what, without leaving its end open."""
     for one in reading.passages:
         if not one.is_demand or one.source is not None:
@@ -164,10 +172,10 @@ def concrete(reading: Reading) -> Iterator[Item]:
         vague = pattern("vague", one.language)
         found = vague.search(one.text) if vague else None
         if found:
-            sentence = say("“%(words)s” leaves open what is asked for; say it.", words=found[0].strip())
-            yield one.item("concrete", Standing.mind, sentence)
+            sentence = msg("“%(words)s” leaves open what is asked for; say it.", words=found[0].strip())
+            yield one.item("concrete", Severity.mind, sentence)
         elif not matches("verbs", one) or len(one.text) < _SHORTEST.get(one.language, 0):
-            yield one.item("concrete", Standing.mind, say("Say what is to be done, and to what."))
+            yield one.item("concrete", Severity.mind, msg("Say what is to be done, and to what."))
 
 
 _SHORTEST: Final = {"en": 20, "ja": 10}

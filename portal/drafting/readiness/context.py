@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from rapidfuzz import fuzz
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Brief
 from portal.drafting.composition.clauses import SLOT, Clause, Purpose
 from portal.drafting.text.alignment import Place
@@ -28,7 +28,7 @@ ALIKE: Final = 65
 """From how many of 100 on a passage is still that clause's; texts that have nothing in common reach 50."""
 
 
-class Standing(StrEnum):
+class Severity(StrEnum):
     """How an item stands: ``stop`` keeps the round from opening, ``mind`` is to be thought about."""
 
     good = "good"
@@ -37,7 +37,7 @@ class Standing(StrEnum):
 
 
 @dataclass(frozen=True)
-class Item:
+class CheckResult:
     """One thing looked at, and where it is mended.
 
     ``fix`` is where it is mended: text, brief, counsel, wording, letter, works, claims, members, campaign,
@@ -46,18 +46,18 @@ class Item:
     """
 
     code: str
-    standing: Standing
-    sentence: Sentence
+    standing: Severity
+    sentence: LazyMessage
     fix: str = ""
-    where: Sentence | None = None
+    where: LazyMessage | None = None
     language: str = ""
 
     @property
-    def told(self) -> Sentence:
+    def told(self) -> LazyMessage:
         """The sentence with its place in front."""
         if self.where is None:
             return self.sentence
-        return say("%(where)s: %(sentence)s", where=self.where, sentence=self.sentence)
+        return msg("%(where)s: %(sentence)s", where=self.where, sentence=self.sentence)
 
 
 @dataclass(frozen=True)
@@ -119,18 +119,18 @@ class Passage:
         """Whether it can do what clauses of *purpose* do: it is one, or somebody's own words."""
         return not self.is_demand and (self.source is None or self.source.purpose is purpose)
 
-    def item(self, code: str, standing: Standing, sentence: Sentence, fix: str = "text") -> Item:
+    def item(self, code: str, standing: Severity, sentence: LazyMessage, fix: str = "text") -> CheckResult:
         """An item about this passage."""
         where = (
-            say("Demand %(n)s", n=self.block.number)
+            msg("Demand %(n)s", n=self.block.number)
             if self.is_demand
-            else say("“%(heading)s”, paragraph %(n)s", heading=self.section.heading, n=self.number)
+            else msg("“%(heading)s”, paragraph %(n)s", heading=self.section.heading, n=self.number)
         )
-        return Item(code, standing, sentence, fix, where, self.language)
+        return CheckResult(code, standing, sentence, fix, where, self.language)
 
 
 @dataclass(frozen=True)
-class Reading:
+class CheckContext:
     """The letter as the check reads it."""
 
     given: Given
@@ -190,10 +190,10 @@ def _all_words(source: str) -> str:
 
 
 def line_item(
-    code: str, standing: Standing, sentence: Sentence, line: tuple[str, str], fix: str = "text"
-) -> Item:
-    """An item about the subject or a heading (`Reading.lines`)."""
-    return Item(code, standing, sentence, fix, say("“%(text)s”", text=line[1]), line[0])
+    code: str, standing: Severity, sentence: LazyMessage, line: tuple[str, str], fix: str = "text"
+) -> CheckResult:
+    """An item about the subject or a heading (`CheckContext.lines`)."""
+    return CheckResult(code, standing, sentence, fix, msg("“%(text)s”", text=line[1]), line[0])
 
 
 def folded(text: str) -> str:
@@ -228,13 +228,13 @@ class Admission:
 
     language: str
     pattern: re.Pattern[str]
-    standing: Standing
+    standing: Severity
 
 
 @lru_cache(maxsize=1)
 def admissions() -> tuple[Admission, ...]:
     """The list of words that admit or waive."""
     return tuple(
-        Admission(one["language"], re.compile(one["pattern"]), Standing(one["weigh"]))
+        Admission(one["language"], re.compile(one["pattern"]), Severity(one["weigh"]))
         for one in _words()["admits"]
     )

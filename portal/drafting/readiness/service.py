@@ -7,7 +7,7 @@ from datetime import date
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.antitrust import holds
@@ -15,7 +15,7 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.library import clauses_now
 from portal.drafting.readiness import checks
 from portal.drafting.readiness.consistency_checks import country_of
-from portal.drafting.readiness.context import Given, Item
+from portal.drafting.readiness.context import CheckResult, Given
 from portal.drafting.service import LetterView
 from portal.drafting.text.document import Document
 from portal.evidence import service as evidence
@@ -23,8 +23,8 @@ from portal.members import service as members
 
 
 def looked_at(
-    session: Session, act: Act, *, letter: LetterView, document: Document, due: date | None = None
-) -> tuple[Item, ...]:
+    session: Session, act: Actor, *, letter: LetterView, document: Document, due: date | None = None
+) -> tuple[CheckResult, ...]:
     """Everything that was looked at in *document*, a text of *letter*; for other rooms (no access check).
 
     *due* is the last day of the vote that is planned. A supplement's text is out already: it cannot be
@@ -55,15 +55,15 @@ def looked_at(
     )
 
 
-def draft_items(session: Session, act: Act, *, letter_id: str) -> tuple[Item, ...]:
+def draft_items(session: Session, act: Actor, *, letter_id: str) -> tuple[CheckResult, ...]:
     """The check of the working copy. Raises `Invalid` where that is no document yet."""
     document = service.draft(session, act, letter_id=letter_id)
     return looked_at(session, act, letter=service.letter_of(session, letter_id), document=document)
 
 
-def ask_counsel(session: Session, act: Act, *, letter_id: str) -> int:
+def ask_counsel(session: Session, act: Actor, *, letter_id: str) -> int:
     """Have counsel look at the working copy's words that could touch competition law; how many texts wait."""
-    require(act, Permission.text_edit)
+    require_permission(act, Permission.text_edit)
     document = service.draft(session, act, letter_id=letter_id)
     campaign_id = service.letter_of(session, letter_id).campaign_id
     held = [

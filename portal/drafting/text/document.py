@@ -17,8 +17,8 @@ from functools import lru_cache
 from typing import Any, Final
 
 from portal.core.digest import digest_of
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.markup import check_marks
 
 MAX_SECTIONS: Final = 40
@@ -118,7 +118,7 @@ class Document:
 def from_json(value: Mapping[str, Any]) -> Document:
     """The document of a canonical form (also of a record, which has more fields).
 
-    Raises `Invalid` where the value has another shape.
+    Raises `ValidationError` where the value has another shape.
     """
     try:
         return Document(
@@ -131,7 +131,7 @@ def from_json(value: Mapping[str, Any]) -> Document:
             },
         )
     except (KeyError, TypeError, ValueError, AttributeError) as error:
-        raise Invalid([Problem("document", say("This is not the text of a letter."))]) from error
+        raise ValidationError([FieldError("document", msg("This is not the text of a letter."))]) from error
 
 
 def _section(value: Mapping[str, Any]) -> Section:
@@ -165,25 +165,25 @@ def unprintable(text: str) -> str | None:
     return None
 
 
-def check_text(text: str, max_characters: int) -> Sentence | None:
+def check_text(text: str, max_characters: int) -> LazyMessage | None:
     """What is wrong with one text of a letter, or None."""
     if not text.strip():
-        return say("It is empty.")
+        return msg("It is empty.")
     if len(text) > max_characters:
-        return say(
+        return msg(
             "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=max_characters
         )
     found = unprintable(text)
     if found is not None:
-        return say("It has an invisible or control character (%(code)s); remove it.", code=found)
+        return msg("It has an invisible or control character (%(code)s); remove it.", code=found)
     if text != text.strip():
-        return say("It begins or ends with a space.")
+        return msg("It begins or ends with a space.")
     if re.search(r"\{[^{}]*\}", text):
-        return say("A place in braces is not filled in.")
+        return msg("A place in braces is not filled in.")
     return None
 
 
-def check_letters(text: str) -> Sentence | None:
+def check_letters(text: str) -> LazyMessage | None:
     """What keeps a text without control characters off the paper, or None.
 
     Said here and not when the letter is issued: then its number is taken, and the text signed.
@@ -195,7 +195,7 @@ def check_letters(text: str) -> Sentence | None:
     for style in ("serif", "serif-bold", "serif-italic"):
         code = missing(text, style)
         if code:
-            return say("No typeface of the letter has the character %(code)s; write it otherwise.", code=code)
+            return msg("No typeface of the letter has the character %(code)s; write it otherwise.", code=code)
     return None
 
 
@@ -211,20 +211,20 @@ def _is_common(char: str) -> bool:
     return False
 
 
-def problems(document: Document) -> tuple[Problem, ...]:
+def problems(document: Document) -> tuple[FieldError, ...]:
     """Everything that keeps *document* from being published, with its place (``ja/demands/d1``)."""
     if not document.languages or len(set(document.languages)) != len(document.languages):
-        return (Problem("languages", say("Name each language of the letter once.")),)
+        return (FieldError("languages", msg("Name each language of the letter once.")),)
     if any(not LANGUAGE.fullmatch(language) for language in document.languages):
-        return (Problem("languages", say("A language is written like en or ja.")),)
+        return (FieldError("languages", msg("A language is written like en or ja.")),)
     if document.prevails not in document.languages:
-        return (Problem("prevails", say("The language that prevails is not one of the letter’s.")),)
+        return (FieldError("prevails", msg("The language that prevails is not one of the letter’s.")),)
     if any(
         language not in document.sections or language not in document.subject
         for language in document.languages
     ):
-        return (Problem("languages", say("The text is missing in one of the languages.")),)
-    found: list[Problem] = []
+        return (FieldError("languages", msg("The text is missing in one of the languages.")),)
+    found: list[FieldError] = []
     for language in document.languages:
         found += _text_problems(document, language)
         found += _structure_problems(document.sections[language], language)
@@ -233,14 +233,14 @@ def problems(document: Document) -> tuple[Problem, ...]:
 
 
 def check(document: Document) -> Document:
-    """*document* itself; raises `Invalid` with all its `problems`."""
+    """*document* itself; raises `ValidationError` with all its `problems`."""
     found = problems(document)
     if found:
-        raise Invalid(found)
+        raise ValidationError(found)
     return document
 
 
-def _text_problems(document: Document, language: str) -> Iterator[Problem]:
+def _text_problems(document: Document, language: str) -> Iterator[FieldError]:
     total = 0
     texts: list[tuple[str, str, int]] = [(f"{language}/subject", document.subject[language], MAX_LINE)]
     for section in document.sections[language]:
@@ -252,38 +252,40 @@ def _text_problems(document: Document, language: str) -> Iterator[Problem]:
             check_text(text, most) or (check_marks(text) if most == MAX_TEXT else None) or check_letters(text)
         )
         if sentence is not None:
-            yield Problem(where, sentence)
+            yield FieldError(where, sentence)
         elif DEADLINE_MARK.search(text):
-            yield Problem(where, say("A deadline in brackets belongs to a demand, not into its text."))
+            yield FieldError(where, msg("A deadline in brackets belongs to a demand, not into its text."))
     if total > MAX_TOTAL:
-        yield Problem(language, say("The letter has more than %(most)s characters.", most=MAX_TOTAL))
+        yield FieldError(language, msg("The letter has more than %(most)s characters.", most=MAX_TOTAL))
 
 
-def _structure_problems(sections: Sequence[Section], language: str) -> Iterator[Problem]:
+def _structure_problems(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
     if not sections:
-        yield Problem(language, say("The letter has no section."))
+        yield FieldError(language, msg("The letter has no section."))
     if len(sections) > MAX_SECTIONS:
-        yield Problem(language, say("The letter has more than %(most)s sections.", most=MAX_SECTIONS))
+        yield FieldError(language, msg("The letter has more than %(most)s sections.", most=MAX_SECTIONS))
     ids = [section.id for section in sections]
     for place, section in enumerate(sections):
         where = f"{language}/{section.id}"
         if not IDENTIFIER.fullmatch(section.id):
-            yield Problem(
-                where, say("A section’s id has small letters, digits and hyphens, 40 at most: {#facts}.")
+            yield FieldError(
+                where, msg("A section’s id has small letters, digits and hyphens, 40 at most: {#facts}.")
             )
         if section.id in ids[:place]:
-            yield Problem(where, say("Two sections have the same id."))
+            yield FieldError(where, msg("Two sections have the same id."))
         if not 1 <= len(section.blocks) <= MAX_BLOCKS:
-            yield Problem(
-                where, say("A section has at least one paragraph and at most %(most)s.", most=MAX_BLOCKS)
+            yield FieldError(
+                where, msg("A section has at least one paragraph and at most %(most)s.", most=MAX_BLOCKS)
             )
         blocks = [block.id for block in section.blocks]
         if len(set(blocks)) != len(blocks) or not all(IDENTIFIER.fullmatch(one) for one in blocks):
-            yield Problem(where, say("Two paragraphs of the section have the same id, or one has a bad one."))
+            yield FieldError(
+                where, msg("Two paragraphs of the section have the same id, or one has a bad one.")
+            )
     yield from _number_problems(sections, language)
 
 
-def _number_problems(sections: Sequence[Section], language: str) -> Iterator[Problem]:
+def _number_problems(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
     """Where the demands of the letter are not numbered 1, 2, 3 … through all sections."""
     expected = 1
     for section in sections:
@@ -291,27 +293,27 @@ def _number_problems(sections: Sequence[Section], language: str) -> Iterator[Pro
             where = f"{language}/{section.id}/{block.id}"
             if block.kind is BlockKind.paragraph:
                 if block.number is not None or block.deadline is not None:
-                    yield Problem(where, say("Only a demand has a number or a deadline."))
+                    yield FieldError(where, msg("Only a demand has a number or a deadline."))
                 continue
             if block.number != expected:
-                yield Problem(
-                    where, say("The demands are numbered 1, 2, 3 …; here %(n)s is expected.", n=expected)
+                yield FieldError(
+                    where, msg("The demands are numbered 1, 2, 3 …; here %(n)s is expected.", n=expected)
                 )
             expected += 1
     if expected - 1 > MAX_DEMANDS:
-        yield Problem(language, say("The letter has more than %(most)s demands.", most=MAX_DEMANDS))
+        yield FieldError(language, msg("The letter has more than %(most)s demands.", most=MAX_DEMANDS))
 
 
-def _difference_problems(document: Document) -> Iterator[Problem]:
+def _difference_problems(document: Document) -> Iterator[FieldError]:
     """Where a language has another structure than the first: sections, blocks, numbers, deadlines."""
     first, *others = document.languages
     model = document.sections[first]
     for language in others:
         sections = document.sections[language]
         if [section.id for section in sections] != [section.id for section in model]:
-            yield Problem(
+            yield FieldError(
                 language,
-                say(
+                msg(
                     "The sections are not the same as in “%(first)s”: it has %(there)s, here are %(here)s.",
                     first=first,
                     there=", ".join(section.id for section in model),
@@ -322,9 +324,9 @@ def _difference_problems(document: Document) -> Iterator[Problem]:
         for theirs, ours in zip(model, sections, strict=True):
             shape = [(block.id, block.kind, block.number, block.deadline) for block in theirs.blocks]
             if shape != [(block.id, block.kind, block.number, block.deadline) for block in ours.blocks]:
-                yield Problem(
+                yield FieldError(
                     f"{language}/{ours.id}",
-                    say(
+                    msg(
                         "Paragraphs, demand numbers or deadlines differ from this section in “%(first)s”.",
                         first=first,
                     ),

@@ -13,7 +13,7 @@ from enum import StrEnum
 from portal.drafting.text import redline
 from portal.drafting.text.alignment import Place, continued
 from portal.drafting.text.document import Block, BlockKind, Section
-from portal.drafting.text.plain_text import Edited
+from portal.drafting.text.plain_text import ParsedText
 
 
 class ChangeKind(StrEnum):
@@ -56,7 +56,7 @@ def reworded(place: Place, old: str, new: str) -> Change:
     return Change(ChangeKind.reword, place, start, len(old) - tail, new[start : len(new) - tail])
 
 
-def source_at(text: Edited, place: Place) -> str | None:
+def source_at(text: ParsedText, place: Place) -> str | None:
     """The source of the passage at *place*: a block, a heading, the subject; None where there is none."""
     section_id, block_id = place
     if not section_id:
@@ -69,7 +69,7 @@ def source_at(text: Edited, place: Place) -> str | None:
     return None
 
 
-def applied(text: Edited, changes: Sequence[Change]) -> Edited:
+def applied(text: ParsedText, changes: Sequence[Change]) -> ParsedText:
     """*text* after all *changes*, which all speak of *text* as it is given. Demands are numbered anew.
 
     Raises `Clash`.
@@ -105,7 +105,7 @@ def applied(text: Edited, changes: Sequence[Change]) -> Edited:
         )
         for section in text.sections
     ]
-    return Edited(texts.get(("", ""), text.subject), _numbered(sections))
+    return ParsedText(texts.get(("", ""), text.subject), _numbered(sections))
 
 
 def _replaced(source: str, changes: Sequence[Change]) -> str:
@@ -151,7 +151,7 @@ def _numbered(sections: Sequence[Section]) -> tuple[Section, ...]:
     return tuple(result)
 
 
-def carried(change: Change, published: Edited, working: Edited) -> Change | None:
+def carried(change: Change, published: ParsedText, working: ParsedText) -> Change | None:
     """*change*, which speaks of *published*, as it is to be made in *working*, which was edited since.
 
     None where the words it is about, or the block, are not there any more: then a person has to look.

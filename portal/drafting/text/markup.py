@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 # A text is read in one way only, and once (`++`): of two readings a hostile one would have all to be tried.
 _PLAIN: Final = r"(?:\\[\\*^\[\]]|[^\\*^\[\]]|\\(?![\\*^\[\]])|\^(?!\[))"
@@ -88,29 +88,29 @@ def _inside(words: str) -> str:
     return re.sub(r"[\\*^\[\]]", r"\\\g<0>", words)
 
 
-_OTHER_MARKS: Final[tuple[tuple[re.Pattern[str], Sentence], ...]] = (
-    (re.compile(r"\*\*|__(?=\S)"), say("There is one kind of emphasis: *like this*.")),
+_OTHER_MARKS: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
+    (re.compile(r"\*\*|__(?=\S)"), msg("There is one kind of emphasis: *like this*.")),
     (
         re.compile(r"\[[^\[\]]*+\]\([^()]*+[()]"),
-        say("There are no links or pictures; write the address out."),
+        msg("There are no links or pictures; write the address out."),
     ),
-    (re.compile(r"^\s*[-+•]\s"), say("There are no lists but the numbered demands; write a sentence.")),
+    (re.compile(r"^\s*[-+•]\s"), msg("There are no lists but the numbered demands; write a sentence.")),
     (
         re.compile(r"`[^`]+`|^\s*>\s|^\s*\|.*\|\s*$"),
-        say("A paragraph has words, *emphasis* and footnotes."),
+        msg("A paragraph has words, *emphasis* and footnotes."),
     ),
 )
 _OPEN: Final = re.compile(r"(?<!\S)\*(?=\S)|(?<=\S)\*(?!\S)|\^\[")
 
 
-def check_marks(source: str) -> Sentence | None:
+def check_marks(source: str) -> LazyMessage | None:
     """What looks like a mark that a paragraph cannot hold, or is not closed; None if nothing does."""
     for pattern, sentence in _OTHER_MARKS:
         if pattern.search(source):
             return sentence
     left = _MARK.sub("", source)
     if _OPEN.search(left):
-        return say("An emphasis (*) or a footnote (^[) is not closed. Write \\* for an asterisk.")
+        return msg("An emphasis (*) or a footnote (^[) is not closed. Write \\* for an asterisk.")
     if "^[]" in source:
-        return say("A footnote is empty.")
+        return msg("A footnote is empty.")
     return None

@@ -27,8 +27,8 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.document import DEADLINE_MARK, Block, BlockKind, Document, Section
 
 MAX_SOURCE: Final = 200_000
@@ -41,7 +41,7 @@ _WIDE: Final = re.compile(r"[⺀-鿿豈-﫿＀-￯　-〿\U00020000-\U0003ffff]"
 
 
 @dataclass(frozen=True)
-class Edited:
+class ParsedText:
     """One language's text as parsed."""
 
     subject: str
@@ -54,15 +54,15 @@ class _Chunk:
     text: str
 
 
-def parse(source: str) -> Edited:
+def parse(source: str) -> ParsedText:
     """The subject and sections of one language's editing text.
 
-    Raises `Invalid`; each problem's ``where`` is ``line 12``. Limits, characters and the agreement of
+    Raises `ValidationError`; each problem's ``where`` is ``line 12``. Limits, characters and the agreement of
     the languages are checked by `portal.drafting.text.document.problems`.
     """
     if len(source) > MAX_SOURCE:
-        raise Invalid(
-            [Problem("line 1", say("The text has more than %(most)s characters.", most=MAX_SOURCE))]
+        raise ValidationError(
+            [FieldError("line 1", msg("The text has more than %(most)s characters.", most=MAX_SOURCE))]
         )
     reader = _Reader()
     for chunk in _chunks(source):
@@ -74,12 +74,12 @@ class _Reader:
     """Puts the chunks of a source together."""
 
     def __init__(self) -> None:
-        self.problems: list[Problem] = []
+        self.problems: list[FieldError] = []
         self.subject: str | None = None
         self.sections: list[tuple[str, str, list[Block]]] = []
 
-    def refuse(self, line: int, sentence: Sentence) -> None:
-        self.problems.append(Problem(f"line {line}", sentence))
+    def refuse(self, line: int, sentence: LazyMessage) -> None:
+        self.problems.append(FieldError(f"line {line}", sentence))
 
     def take(self, chunk: _Chunk) -> None:
         text = chunk.text
@@ -87,21 +87,21 @@ class _Reader:
             self.heading(chunk)
         elif text.startswith("# "):
             if self.subject is not None or self.sections:
-                self.refuse(chunk.line, say("The subject (#) stands once, at the beginning."))
+                self.refuse(chunk.line, msg("The subject (#) stands once, at the beginning."))
             self.subject = text[2:].strip()
         elif text.startswith("#"):
             self.refuse(
-                chunk.line, say("A heading begins with ## and a space, the subject with # and a space.")
+                chunk.line, msg("A heading begins with ## and a space, the subject with # and a space.")
             )
         elif not self.sections:
-            self.refuse(chunk.line, say("This stands before the first heading (##)."))
+            self.refuse(chunk.line, msg("This stands before the first heading (##)."))
         else:
             self.block(chunk)
 
     def heading(self, chunk: _Chunk) -> None:
         found = _ID.search(chunk.text)
         if found is None:
-            self.refuse(chunk.line, say("The heading has no id; write it at the end, as in {#facts}."))
+            self.refuse(chunk.line, msg("The heading has no id; write it at the end, as in {#facts}."))
         heading = _ID.sub("", chunk.text)[3:].strip()
         self.sections.append((found.group(1) if found else "", heading, []))
 
@@ -123,17 +123,17 @@ class _Reader:
             try:
                 deadline = date.fromisoformat(mark.group(1))
             except ValueError:
-                self.refuse(chunk.line, say("“%(text)s” is not a date.", text=mark.group(1)))
+                self.refuse(chunk.line, msg("“%(text)s” is not a date.", text=mark.group(1)))
             text = DEADLINE_MARK.sub("", text)
         blocks.append(Block(own_id or f"d{number}", BlockKind.demand, text, number, deadline))
 
-    def result(self) -> Edited:
+    def result(self) -> ParsedText:
         if self.subject is None:
-            self.refuse(1, say("The text begins with the subject: # and a space, then the subject."))
+            self.refuse(1, msg("The text begins with the subject: # and a space, then the subject."))
         if self.problems:
-            raise Invalid(self.problems)
+            raise ValidationError(self.problems)
         assert self.subject is not None
-        return Edited(
+        return ParsedText(
             self.subject,
             tuple(Section(one, heading, tuple(blocks)) for one, heading, blocks in self.sections),
         )
@@ -175,10 +175,10 @@ def _join(lines: Sequence[str]) -> str:
 
 def write(document: Document, language: str) -> str:
     """The editing text of one language; `parse` gives the same subject and sections back."""
-    return written(Edited(document.subject[language], document.sections[language]), language)
+    return written(ParsedText(document.subject[language], document.sections[language]), language)
 
 
-def written(text: Edited, language: str) -> str:
+def written(text: ParsedText, language: str) -> str:
     """The editing text of what `parse` gives."""
     parts = [f"# {text.subject}"]
     for section in text.sections:
@@ -205,17 +205,17 @@ def _write_block(block: Block, language: str, place: int) -> str:
 def document_of(languages: Sequence[str], prevails: str, sources: dict[str, str]) -> Document:
     """The document of the editing texts by language.
 
-    Raises `Invalid`; a problem of the source is at ``ja/line 12``.
+    Raises `ValidationError`; a problem of the source is at ``ja/line 12``.
     """
-    problems: list[Problem] = []
-    parsed: dict[str, Edited] = {}
+    problems: list[FieldError] = []
+    parsed: dict[str, ParsedText] = {}
     for language in languages:
         try:
             parsed[language] = parse(sources.get(language, ""))
-        except Invalid as error:
-            problems += [Problem(f"{language}/{one.where}", one.sentence) for one in error.problems]
+        except ValidationError as error:
+            problems += [FieldError(f"{language}/{one.where}", one.sentence) for one in error.problems]
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     return Document(
         languages=tuple(languages),
         prevails=prevails,

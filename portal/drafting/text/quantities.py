@@ -16,9 +16,19 @@ from typing import Final
 from portal.core.i18n.era import ERAS
 
 MONTHS: Final = (
-    "january", "february", "march", "april", "may", "june",
-    "july", "august", "september", "october", "november", "december",
-)  # fmt: skip
+    "january",
+    "february",
+    "march",
+    "april",
+    "may",
+    "june",
+    "july",
+    "august",
+    "september",
+    "october",
+    "november",
+    "december",
+)
 _WORDS: Final[Mapping[str, int]] = {
     "two": 2, "three": 3, "four": 4, "five": 5, "six": 6, "seven": 7, "eight": 8, "nine": 9, "ten": 10,
     "twelve": 12, "fourteen": 14, "fifteen": 15, "twenty": 20, "thirty": 30, "sixty": 60, "ninety": 90,
@@ -31,9 +41,15 @@ _CURRENCIES: Final[Mapping[str, str]] = {
 }  # fmt: skip
 _SCALES: Final[Mapping[str, int]] = {"thousand": 10**3, "million": 10**6, "billion": 10**9}
 _UNITS: Final[Mapping[str, tuple[str, int]]] = {
-    "day": ("days", 1), "日": ("days", 1), "week": ("days", 7), "週": ("days", 7),
-    "month": ("months", 1), "月": ("months", 1), "year": ("months", 12), "年": ("months", 12),
-}  # fmt: skip
+    "day": ("days", 1),
+    "日": ("days", 1),
+    "week": ("days", 7),
+    "週": ("days", 7),
+    "month": ("months", 1),
+    "月": ("months", 1),
+    "year": ("months", 12),
+    "年": ("months", 12),
+}
 
 
 @dataclass(frozen=True, order=True)

@@ -14,16 +14,26 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.alignment import Place, continued
 from portal.drafting.text.diff import Change, Piece, diff, new_text, old_text, phrases, steps, tokens
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.text.markup import SpanKind, spans
 
 __all__ = [
-    "Change", "Line", "Piece", "Spot", "Stretch", "as_read", "compare", "diff", "folded", "new_text",
-    "old_text", "tokens",
-]  # fmt: skip
+    "Change",
+    "Line",
+    "Piece",
+    "Spot",
+    "Stretch",
+    "as_read",
+    "compare",
+    "diff",
+    "folded",
+    "new_text",
+    "old_text",
+    "tokens",
+]
 
 Words = tuple[tuple[str, bool], ...]
 """A passage as a reader sees it: runs of text, and whether each is emphasised."""
@@ -32,13 +42,13 @@ Key = tuple[bool, str]
 
 _OPENING: Final = 60
 """Characters by which a passage is known that stands elsewhere now."""
-_MOVED: Final[Mapping[tuple[str, bool], Sentence]] = {
-    ("paragraph", True): say("Moved here; it was paragraph %(n)s of “%(heading)s”."),
-    ("paragraph", False): say("Moved away; it is now paragraph %(n)s of “%(heading)s”."),
-    ("demand", True): say("Moved here; it was demand %(n)s."),
-    ("demand", False): say("Moved away; it is now demand %(n)s."),
-    ("heading", True): say("This section moved here; it was section %(n)s."),
-    ("heading", False): say("This section moved away; it is now section %(n)s."),
+_MOVED: Final[Mapping[tuple[str, bool], LazyMessage]] = {
+    ("paragraph", True): msg("Moved here; it was paragraph %(n)s of “%(heading)s”."),
+    ("paragraph", False): msg("Moved away; it is now paragraph %(n)s of “%(heading)s”."),
+    ("demand", True): msg("Moved here; it was demand %(n)s."),
+    ("demand", False): msg("Moved away; it is now demand %(n)s."),
+    ("heading", True): msg("This section moved here; it was section %(n)s."),
+    ("heading", False): msg("This section moved away; it is now section %(n)s."),
 }
 
 
@@ -80,7 +90,7 @@ class Line:
         return self.change not in {Change.added, Change.moved}
 
     @property
-    def told(self) -> Sentence | None:
+    def told(self) -> LazyMessage | None:
         """Of what moved: from where, or where to."""
         if self.other is None:
             return None
@@ -245,12 +255,16 @@ class _Comparison:
 def _line(what: tuple[str, str], old: Words, new: Words, moved: Spot | None = None) -> Line:
     """The line of a section and kind; ``()`` for the side that does not have it."""
     change = (
-        Change.moved if moved is not None
-        else Change.added if not old
-        else Change.removed if not new
-        else Change.same if old == new
+        Change.moved
+        if moved is not None
+        else Change.added
+        if not old
+        else Change.removed
+        if not new
+        else Change.same
+        if old == new
         else Change.changed
-    )  # fmt: skip
+    )
     return Line(*what, change, _pieces(old, new), moved)
 
 

@@ -11,9 +11,9 @@ from datetime import datetime
 from typing import Any, Final
 
 from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.i18n.messages import LazyMessage, msg, text_in
 from portal.drafting.text.redline import Change, Line, Piece
-from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, Sheet, sans, serif
+from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, PdfCanvas, sans, serif
 from portal.lib.pdf.metadata import About, Node
 from portal.lib.pdf.pagination import Block, Frame, NewPage, Text, draw, paginate
 from portal.lib.pdf.text import line_breaks
@@ -62,13 +62,13 @@ class Printed:
     style: Style
     rehearsal: bool = False
 
-    def says(self, sentence: Sentence) -> str:
+    def says(self, sentence: LazyMessage) -> str:
         return sentence.render(self.style.language)
 
     @property
     def title(self) -> str:
         return self.says(
-            say("From revision %(old)s to revision %(new)s", old=self.old.number, new=self.new.number)
+            msg("From revision %(old)s to revision %(new)s", old=self.old.number, new=self.new.number)
         )
 
 
@@ -81,7 +81,7 @@ def redline_pdf(printed: Printed) -> bytes:
         made_at=printed.new.published_at,
         subject=str(text_in(printed.subject, printed.style.language)),
     )
-    sheet = Sheet(about, PAGE)
+    sheet = PdfCanvas(about, PAGE)
     draw(sheet, paginate(_blocks(printed), FRAME), FRAME, _Furniture(printed))
     return sheet.finish()
 
@@ -94,12 +94,12 @@ def _blocks(printed: Printed) -> Iterator[Block | NewPage]:
     yield small(text_in(printed.subject, language), language, size=SIZE, colour=BLACK, after=8)
     for one in (printed.old, printed.new):
         at = " ".join(write_instant(one.published_at, printed.style))
-        what = say("Revision %(n)s", n=one.number)
+        what = msg("Revision %(n)s", n=one.number)
         yield small(f"{printed.says(what)}   {at}   {one.digest}", language)
     for number, note in printed.notes:
-        what = say("What changed and why, in revision %(n)s:", n=number)
+        what = msg("What changed and why, in revision %(n)s:", n=number)
         yield small(f"{printed.says(what)} {note}", language, size=9, colour=BLACK, before=5)
-    legend = say("New words are underlined, words that are gone are struck through.")
+    legend = msg("New words are underlined, words that are gone are struck through.")
     yield small(printed.says(legend), language, before=5, after=12)
     for number, (code, lines) in enumerate(printed.lines.items()):
         if number:
@@ -183,7 +183,7 @@ class Marked:
     def foot(self, end: int) -> int:
         return end
 
-    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+    def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         if self._node is None:
             self._node = sheet.tags.root.add(self.tag, language=self.style.language)
         rules: list[tuple[float, float, float, Colour]] = []
@@ -226,7 +226,7 @@ class _Furniture:
     def __init__(self, printed: Printed) -> None:
         self._printed = printed
 
-    def __call__(self, sheet: Sheet, page: int, pages: int) -> None:
+    def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         printed = self._printed
         style = sans(printed.style.language)
         with sheet.artifact("Pagination"):
@@ -237,7 +237,7 @@ class _Furniture:
                 )
             if page > 1:
                 sheet.words(FRAME.left, PAGE[1] - 52, printed.title, 8.5, style=style, colour=GREY)
-            foot = printed.says(say("Page %(page)s of %(pages)s", page=page, pages=pages))
+            foot = printed.says(msg("Page %(page)s of %(pages)s", page=page, pages=pages))
             sheet.words(FRAME.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
         if page > 1:
             sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIR)

@@ -9,8 +9,8 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import SLOTS, usable
@@ -31,8 +31,8 @@ from portal.drafting.text import redline
 from portal.drafting.views.base import bp
 from portal.web.access import route
 from portal.web.components.table_view import listing
-from portal.web.context import current_act, language
-from portal.web.responses import done
+from portal.web.context import current_actor, language
+from portal.web.responses import flash_and_redirect
 
 WORDS = {
     "purposes": PURPOSE_WORDS,
@@ -53,7 +53,7 @@ class Changed:
 def clauses() -> ResponseReturnValue:
     """The library as a table."""
     table = listing(SPEC)
-    found = shown(table.wanted, db.read(library.entries, current_act()))
+    found = shown(table.wanted, db.read(library.entries, current_actor()))
     return render_template(
         "drafting/clauses.html",
         entries=found.rows,
@@ -79,17 +79,17 @@ def decide_clause(clause_id: str) -> ResponseReturnValue:
     release = request.form.get("do") == "release"
     db.run(
         library.release if release else library.withdraw_release,
-        current_act(),
+        current_actor(),
         clause_id=clause_id,
         digest=request.form.get("shown", ""),
         reason=form.reason.data,
     )
-    said = say("Released: letters may have this clause.") if release else say("The release is taken back.")
-    return done(said, "drafting.clause", clause_id=clause_id)
+    said = msg("Released: letters may have this clause.") if release else msg("The release is taken back.")
+    return flash_and_redirect(said, "drafting.clause", clause_id=clause_id)
 
 
 def _clause(clause_id: str, form: ReasonForm) -> ResponseReturnValue:
-    act = current_act()
+    act = current_actor()
     history = db.read(library.history, act, clause_id=clause_id)
     page = render_template(
         "drafting/clause.html",
@@ -131,7 +131,7 @@ def new_clause() -> ResponseReturnValue:
 @route(bp, "/clauses/<clause_id>/edit", Permission.clause_edit, methods=("GET", "POST"))
 def edit_clause(clause_id: str) -> ResponseReturnValue:
     """Write the next version of a clause."""
-    history = db.read(library.history, current_act(), clause_id=clause_id)
+    history = db.read(library.history, current_actor(), clause_id=clause_id)
     form = ClauseForm()
     form.offer()
     if request.method == "GET":
@@ -141,22 +141,27 @@ def edit_clause(clause_id: str) -> ResponseReturnValue:
 
 
 def _write(form: ClauseForm, history: library.History | None) -> ResponseReturnValue:
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     conflict = None
     if form.validate_on_submit():
         clause = form.clause
         after = None if history is None else form.after.data or 0
         try:
-            db.run(library.add_version, current_act(), clause=clause, after=after, note=form.note.data)
-        except Invalid as error:
+            db.run(library.add_version, current_actor(), clause=clause, after=after, note=form.note.data)
+        except ValidationError as error:
             problems = error.problems
         except Conflict as error:
             conflict = error
         else:
-            said = say("Written. Letters may have it once counsel has released it.")
-            return done(said, "drafting.clause", clause_id=clause.id)
+            said = msg("Written. Letters may have it once counsel has released it.")
+            return flash_and_redirect(said, "drafting.clause", clause_id=clause.id)
     page = render_template(
-        "drafting/edit_clause.html", form=form, history=history, problems=problems, conflict=conflict,
-        codes=languages_first(LANGUAGES, language()), filled=" ".join(f"{{{one}}}" for one in sorted(SLOTS)),
-    )  # fmt: skip
+        "drafting/edit_clause.html",
+        form=form,
+        history=history,
+        problems=problems,
+        conflict=conflict,
+        codes=languages_first(LANGUAGES, language()),
+        filled=" ".join(f"{{{one}}}" for one in sorted(SLOTS)),
+    )
     return page, 409 if conflict else 422 if form.errors or problems else 200

@@ -13,8 +13,8 @@ from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import Invalid, NotFound
-from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.errors import NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg, text_in
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, policy, proposals
@@ -28,25 +28,25 @@ from portal.drafting.visibility import Audience, SharedWhen
 from portal.web.access import route
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Choice, Column, Spec, arranged
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.web.forms import Form
 from portal.web.parameters import local_path
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 Said = ThreadView | ProposalView
 
-_STATES: Final[dict[str, tuple[Sentence, Callable[[Said], bool]]]] = {
-    "open": (say("Open"), lambda one: one.is_open),
-    "share": (say("Waits to be let through"), lambda one: one.is_waiting),
-    "counsel": (say("Waits for counsel"), lambda one: one.is_held),
-    "done": (say("Done"), lambda one: not one.is_open),
+_STATES: Final[dict[str, tuple[LazyMessage, Callable[[Said], bool]]]] = {
+    "open": (msg("Open"), lambda one: one.is_open),
+    "share": (msg("Waits to be let through"), lambda one: one.is_waiting),
+    "counsel": (msg("Waits for counsel"), lambda one: one.is_held),
+    "done": (msg("Done"), lambda one: not one.is_open),
 }
 
 
 @route(bp, "/drafts/<letter_id>/comments", Permission.comment_read)
 def discussion(letter_id: str) -> ResponseReturnValue:
     """The letter's comments and proposals, in the order of its latest text."""
-    act = current_act()
+    act = current_actor()
     letter = db.read(service.letter, act, letter_id=letter_id)
     if letter.latest is None:
         raise NotFound
@@ -60,10 +60,16 @@ def discussion(letter_id: str) -> ResponseReturnValue:
     table = listing(_spec(revision, said))
     shown = arranged(table.spec, table.wanted, _chosen(said, table.wanted.chosen), {"place": lambda _one: 0})
     return render_template(
-        "drafting/discussion.html", letter=letter, revision=revision, said=shown.rows, table=table.of(shown),
-        some=bool(said), address=request.full_path.rstrip("?"), headings=_headings(revision),
+        "drafting/discussion.html",
+        letter=letter,
+        revision=revision,
+        said=shown.rows,
+        table=table.of(shown),
+        some=bool(said),
+        address=request.full_path.rstrip("?"),
+        headings=_headings(revision),
         how=db.read(policy.rules, act, campaign_id=letter.campaign_id),
-    )  # fmt: skip
+    )
 
 
 def _order(revision: RevisionView) -> dict[tuple[str, str], int]:
@@ -87,11 +93,11 @@ def _spec(revision: RevisionView, said: Sequence[Said]) -> Spec:
         author.member_id: text_in(author.member or {}, language())
         for one in said
         for author in one.authors
-        if author.member_id and current_act().is_staff
+        if author.member_id and current_actor().is_staff
     }
     by_name = tuple(sorted(members.items(), key=lambda one: one[1]))
     return Spec(
-        columns=(Column("place", say("Passage")),),
+        columns=(Column("place", msg("Passage")),),
         sort="place",
         choices=(
             Choice("state", _l("State"), tuple((key, words) for key, (words, _is) in _STATES.items())),
@@ -116,7 +122,7 @@ def _chosen(said: Sequence[Said], chosen: Any) -> list[Said]:
 # --- what is done with them -----------------------------------------------------------------------
 
 
-def _back(sentence: Sentence) -> ResponseReturnValue:
+def _back(sentence: LazyMessage) -> ResponseReturnValue:
     """To the page whose button it was, with its filters."""
     flash(sentence.render(language()), "done")
     return redirect(local_path(request.form.get("back")) or url_for("desk.home"), 303)
@@ -127,36 +133,36 @@ def answer(comment_id: str) -> ResponseReturnValue:
     """Answer a comment."""
     audience = Audience.participants if request.form.get("audience") == "participants" else Audience.staff
     text = request.form.get("text", "")
-    db.run(comments.answer, current_act(), comment_id=comment_id, text=text, audience=audience)
-    return _back(say("Your answer stands with the comment."))
+    db.run(comments.answer, current_actor(), comment_id=comment_id, text=text, audience=audience)
+    return _back(msg("Your answer stands with the comment."))
 
 
 @route(bp, "/comments/<comment_id>/resolve", Permission.comment_write, methods=("POST",))
 def resolve(comment_id: str) -> ResponseReturnValue:
     """Nothing is left to do about a thread."""
-    db.run(comments.resolve, current_act(), comment_id=comment_id)
-    return _back(say("Marked as done. Whoever has more to say can open it again."))
+    db.run(comments.resolve, current_actor(), comment_id=comment_id)
+    return _back(msg("Marked as done. Whoever has more to say can open it again."))
 
 
 @route(bp, "/comments/<comment_id>/reopen", Permission.comment_write, methods=("POST",))
 def reopen(comment_id: str) -> ResponseReturnValue:
     """Something is to be done about a thread again."""
-    db.run(comments.reopen, current_act(), comment_id=comment_id)
-    return _back(say("The comment is open again."))
+    db.run(comments.reopen, current_actor(), comment_id=comment_id)
+    return _back(msg("The comment is open again."))
 
 
 @route(bp, "/comments/<comment_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_comment(comment_id: str) -> ResponseReturnValue:
     """Take an own comment back."""
-    db.run(comments.withdraw, current_act(), comment_id=comment_id)
-    return _back(say("Your comment is withdrawn."))
+    db.run(comments.withdraw, current_actor(), comment_id=comment_id)
+    return _back(msg("Your comment is withdrawn."))
 
 
 @route(bp, "/comments/<comment_id>/moderate", Permission.comment_moderate, methods=("POST",))
 def moderate_comment(comment_id: str) -> ResponseReturnValue:
     """Let members read a comment, or keep it to the secretariat."""
     let, reason = "let" in request.form, request.form.get("reason", "")
-    db.run(comments.moderate, current_act(), comment_id=comment_id, let=let, reason=reason)
+    db.run(comments.moderate, current_actor(), comment_id=comment_id, let=let, reason=reason)
     return _back(_moderated(let=let))
 
 
@@ -164,41 +170,41 @@ def moderate_comment(comment_id: str) -> ResponseReturnValue:
 def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
     """Let members read a proposal, or keep it to the secretariat."""
     let, reason = "let" in request.form, request.form.get("reason", "")
-    db.run(proposals.moderate, current_act(), proposal_id=proposal_id, let=let, reason=reason)
+    db.run(proposals.moderate, current_actor(), proposal_id=proposal_id, let=let, reason=reason)
     return _back(_moderated(let=let))
 
 
-def _moderated(*, let: bool) -> Sentence:
+def _moderated(*, let: bool) -> LazyMessage:
     if let:
-        return say("All members that take part can read it now.")
-    return say("Only the secretariat reads it; whoever wrote it is told why.")
+        return msg("All members that take part can read it now.")
+    return msg("Only the secretariat reads it; whoever wrote it is told why.")
 
 
 @route(bp, "/proposals/<proposal_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
     """Take an own proposal back."""
-    db.run(proposals.withdraw, current_act(), proposal_id=proposal_id)
-    return _back(say("Your proposal is withdrawn."))
+    db.run(proposals.withdraw, current_actor(), proposal_id=proposal_id)
+    return _back(msg("Your proposal is withdrawn."))
 
 
 @route(bp, "/proposals/<proposal_id>/decline", Permission.proposal_decide, methods=("POST",))
 def decline(proposal_id: str) -> ResponseReturnValue:
     """Leave the text as it is."""
-    db.run(proposals.decline, current_act(), proposal_id=proposal_id, reason=request.form.get("reason", ""))
-    return _back(say("Declined. Whoever proposed it is told why."))
+    db.run(proposals.decline, current_actor(), proposal_id=proposal_id, reason=request.form.get("reason", ""))
+    return _back(msg("Declined. Whoever proposed it is told why."))
 
 
 @route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
 def accept(proposal_id: str) -> ResponseReturnValue:
     """Take the wording as it is proposed; where the passage moved on, both texts are shown."""
     try:
-        db.run(proposals.accept, current_act(), proposal_id=proposal_id)
+        db.run(proposals.accept, current_actor(), proposal_id=proposal_id)
     except PassageChanged as error:
         return _adapting(proposal_id, clash=error)
     return _back(_TAKEN)
 
 
-_TAKEN: Final = say("The wording stands in the working copy. Look whether the other languages need it too.")
+_TAKEN: Final = msg("The wording stands in the working copy. Look whether the other languages need it too.")
 
 
 class AdaptForm(Form):
@@ -221,12 +227,16 @@ def adapt(proposal_id: str) -> ResponseReturnValue:
         return _adapting(proposal_id, form=form if form.is_submitted() else None)
     try:
         db.run(
-            proposals.adapt, current_act(), proposal_id=proposal_id, text=" ".join(form.text.data.split()),
-            instead_of=form.instead_of.data or "", reason=form.reason.data or "",
-        )  # fmt: skip
+            proposals.adapt,
+            current_actor(),
+            proposal_id=proposal_id,
+            text=" ".join(form.text.data.split()),
+            instead_of=form.instead_of.data or "",
+            reason=form.reason.data or "",
+        )
     except PassageChanged as error:
         return _adapting(proposal_id, form=form, clash=error)
-    except Invalid as error:
+    except ValidationError as error:
         return _adapting(proposal_id, form=form, problems=error.problems)
     return _back(_TAKEN)
 
@@ -239,12 +249,12 @@ def _adapting(
     problems: tuple[Any, ...] = (),
 ) -> ResponseReturnValue:
     """The page where staff put their own words in the place of the passage as it stands now."""
-    view, now = db.read(proposals.now, current_act(), proposal_id=proposal_id)
+    view, now = db.read(proposals.now, current_actor(), proposal_id=proposal_id)
     shown = form or AdaptForm(None, text=view.after)
     shown.back.data = local_path(request.values.get("back")) or ""
     shown.instead_of.data = now or ""  # the next try knows the words that are on this page
-    revision = db.read(service.revision, current_act(), revision_id=view.revision_id)
-    letter = db.read(service.letter, current_act(), letter_id=revision.letter_id)
+    revision = db.read(service.revision, current_actor(), revision_id=view.revision_id)
+    letter = db.read(service.letter, current_actor(), letter_id=revision.letter_id)
     page = render_template(
         "drafting/adapt.html",
         proposal=view,
@@ -277,15 +287,15 @@ class RulesForm(Form):
 @route(bp, "/campaigns/<campaign_id>/discussion", Permission.comment_moderate, methods=("GET", "POST"))
 def rules(campaign_id: str) -> ResponseReturnValue:
     """Say whether members may write to each other about the drafts of a campaign."""
-    act = current_act()
+    act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     how = db.read(policy.rules, act, campaign_id=campaign_id)
     form = RulesForm(shared=how.shared.value, named=how.named)
     if form.validate_on_submit():
         shared = SharedWhen(form.shared.data)
         db.run(policy.set_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data)
-        return done(
-            say("Saved. It holds from now on, also for what was written before."),
+        return flash_and_redirect(
+            msg("Saved. It holds from now on, also for what was written before."),
             ".letters",
             campaign_id=campaign_id,
         )

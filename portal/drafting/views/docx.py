@@ -13,9 +13,9 @@ from wtforms import FileField, HiddenField
 from wtforms.validators import Length, Regexp
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import policy
@@ -35,10 +35,10 @@ from portal.drafting.views.passage import Heard
 from portal.drafting.visibility import Audience
 from portal.lib.storage.store import FileStore
 from portal.web.access import route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.parameters import name_sent
-from portal.web.responses import as_file, done
+from portal.web.responses import as_file, flash_and_redirect
 
 AROUND: Final = 70
 """Characters of the passage that are shown on each side of a change."""
@@ -73,7 +73,7 @@ class Shown:
 @route(bp, "/revisions/<revision_id>.docx", Permission.revision_read)
 def word_file(revision_id: str) -> ResponseReturnValue:
     """The revision to be edited in Word."""
-    act = current_act()
+    act = current_actor()
     revision = db.read(service.revision, act, revision_id=revision_id)
     letter = db.read(service.letter, act, letter_id=revision.letter_id)
     about = About(letter.number, revision.number, revision.published_at)
@@ -89,7 +89,7 @@ def word_file(revision_id: str) -> ResponseReturnValue:
 @route(bp, "/revisions/<revision_id>/word", Permission.comment_write, methods=("GET", "POST"))
 def word(revision_id: str) -> ResponseReturnValue:
     """Choose a file; then see what is in it. Nothing is proposed before that is confirmed."""
-    act, form = current_act(), WordForm()
+    act, form = current_actor(), WordForm()
     revision = db.read(service.revision, act, revision_id=revision_id)
     given = request.files.get("file")
     if form.validate_on_submit():
@@ -97,7 +97,7 @@ def word(revision_id: str) -> ResponseReturnValue:
         try:
             revision = _written_from(act, revision, data)
             _read(revision, data)
-        except Invalid as error:
+        except ValidationError as error:
             return _page(act, revision, form, error.problems), 422
         name = name_sent(given)
         digest = _files(act).put(data).removeprefix("sha256:")
@@ -105,7 +105,7 @@ def word(revision_id: str) -> ResponseReturnValue:
     return _page(act, revision, form)
 
 
-def _page(act: Act, revision: RevisionView, form: WordForm, problems: tuple[Problem, ...] = ()) -> str:
+def _page(act: Actor, revision: RevisionView, form: WordForm, problems: tuple[FieldError, ...] = ()) -> str:
     """The form for a file or, where one was given, what is in it."""
     letter = db.read(service.letter, act, letter_id=revision.letter_id)
     file, reading = request.args.get("file", ""), None
@@ -113,22 +113,30 @@ def _page(act: Act, revision: RevisionView, form: WordForm, problems: tuple[Prob
         try:
             reading = _read(revision, _files(act).get(f"sha256:{file}"))
         except NotFound:
-            problems = (Problem("file", say("The file is not here any more. Choose it again.")),)
+            problems = (FieldError("file", msg("The file is not here any more. Choose it again.")),)
     take_form = TakeForm(None, file=file, name=request.args.get("name", "")).heard_by(_rules(act, revision))
     return render_template(
-        "drafting/word.html", revision=revision, letter=letter, form=form, problems=problems,
-        reading=reading, take_form=take_form, changes=_shown(revision, reading) if reading else (),
-        headings={} if reading is None else {
+        "drafting/word.html",
+        revision=revision,
+        letter=letter,
+        form=form,
+        problems=problems,
+        reading=reading,
+        take_form=take_form,
+        changes=_shown(revision, reading) if reading else (),
+        headings={}
+        if reading is None
+        else {
             (one.language, one.place): passage(revision.document, one.language, one.place).heading
             for one in reading.comments
         },
-    )  # fmt: skip
+    )
 
 
 @route(bp, "/revisions/<revision_id>/word/take", Permission.comment_write, methods=("POST",))
 def take_word(revision_id: str) -> ResponseReturnValue:
     """Propose and comment what was chosen of the file; or throw the file away."""
-    act = current_act()
+    act = current_actor()
     revision = db.read(service.revision, act, revision_id=revision_id)
     form = TakeForm().heard_by(_rules(act, revision))
     if not form.validate_on_submit():
@@ -136,28 +144,33 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     digest = f"sha256:{form.file.data}"
     if request.form.get("do") == "discard":
         _files(act).remove(digest)
-        return done(
-            say("The file is thrown away; nothing was proposed."), ".revision", revision_id=revision_id
+        return flash_and_redirect(
+            msg("The file is thrown away; nothing was proposed."), ".revision", revision_id=revision_id
         )
     reading = _read(revision, _files(act).get(digest))
     chosen = set(request.form.getlist("take"))
     changes = [one for number, one in enumerate(reading.changes) if f"change-{number}" in chosen]
     comments = [one for number, one in enumerate(reading.comments) if f"comment-{number}" in chosen]
     db.run(
-        importer.take, act, revision_id=revision_id, changes=changes, comments=comments,
-        audience=Audience(form.audience.data), file_name=form.name.data,
-    )  # fmt: skip
+        importer.take,
+        act,
+        revision_id=revision_id,
+        changes=changes,
+        comments=comments,
+        audience=Audience(form.audience.data),
+        file_name=form.name.data,
+    )
     _files(act).remove(digest)
-    told = say("Proposals made: %(n)s. Comments written: %(m)s.", n=len(changes), m=len(comments))
-    return done(told, ".discussion", letter_id=revision.letter_id)
+    told = msg("Proposals made: %(n)s. Comments written: %(m)s.", n=len(changes), m=len(comments))
+    return flash_and_redirect(told, ".discussion", letter_id=revision.letter_id)
 
 
-def _files(act: Act) -> FileStore:
+def _files(act: Actor) -> FileStore:
     """Where the member's files wait."""
     return Waiting(current_app.extensions["rensho-passing"]).of(act)
 
 
-def _rules(act: Act, revision: RevisionView) -> Rules:
+def _rules(act: Actor, revision: RevisionView) -> Rules:
     letter = db.read(service.letter, act, letter_id=revision.letter_id)
     return db.read(policy.rules, act, campaign_id=letter.campaign_id)
 
@@ -166,7 +179,7 @@ def _read(revision: RevisionView, data: bytes) -> Reading:
     return reader.read(package.opened(data), revision.document, revision.number)
 
 
-def _written_from(act: Act, revision: RevisionView, data: bytes) -> RevisionView:
+def _written_from(act: Actor, revision: RevisionView, data: bytes) -> RevisionView:
     """The revision of the same letter that the file was written from; *revision* if it does not say."""
     digest = reader.written_from(package.opened(data))
     letter = db.read(service.letter, act, letter_id=revision.letter_id)

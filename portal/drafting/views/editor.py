@@ -12,9 +12,9 @@ from wtforms.validators import DataRequired, InputRequired, Length
 from wtforms.widgets import HiddenInput
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.parsing import number_of
 from portal.core.permissions import Permission
 from portal.drafting import presence, service
@@ -24,9 +24,9 @@ from portal.drafting.text.plain_text import MAX_SOURCE
 from portal.drafting.text.redline import folded
 from portal.drafting.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_act, is_by_itself
+from portal.web.context import current_actor, is_by_itself
 from portal.web.forms import Form
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 
 class PublishForm(Form):
@@ -69,7 +69,7 @@ def _edit_form(languages: tuple[str, ...]) -> Any:
 @route(bp, "/drafts/<letter_id>/edit", Permission.text_edit, methods=("GET", "POST"))
 def edit(letter_id: str) -> ResponseReturnValue:
     """Edit all languages side by side; see how they will look before saving; be saved while writing."""
-    act = current_act()
+    act = current_actor()
     view = db.read(service.letter, act, letter_id=letter_id)
     beside = db.run(presence.present, act, letter_id=letter_id)
     if is_by_itself():
@@ -87,22 +87,22 @@ def edit(letter_id: str) -> ResponseReturnValue:
     elif form.validate_on_submit():
         shown = _saved(act, view, form)
         if not shown and not _while_writing():
-            said = say("Saved.") if _problems(letter_id) else say("Saved. The text can be published.")
-            return done(said, "drafting.edit", letter_id=letter_id)
+            said = msg("Saved.") if _problems(letter_id) else msg("Saved. The text can be published.")
+            return flash_and_redirect(said, "drafting.edit", letter_id=letter_id)
     copy = db.read(service.working_copy, act, letter_id=letter_id)
     shown |= {"copy": copy, "beside": beside, "while_writing": _while_writing()}
     page = render_template("drafting/edit.html", letter=view, form=form, **shown)
     return page, 409 if "clash" in shown else 422 if form.errors else 200
 
 
-def _saved(act: Act, view: LetterView, form: Any) -> dict[str, Any]:
+def _saved(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     """Save; what is to be shown of it if it was refused."""
     try:
         _save(act, view, form)
     except StaleText as error:
         began = form[f"began_{error.language}"].data
         return {"clash": error, "theirs": merge.changed(began, error.theirs.text) if began else ()}
-    except Invalid as error:
+    except ValidationError as error:
         return {"problems": error.problems}
     return {}
 
@@ -120,7 +120,7 @@ def _begin(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
     form[f"version_{code}"].raw_data, form[f"version_{code}"].data = None, stored.version
 
 
-def _save(act: Act, view: LetterView, form: Any) -> None:
+def _save(act: Actor, view: LetterView, form: Any) -> None:
     """Save the languages that were edited here; one that only somebody else edited stays as it is.
 
     The form goes on from what was saved, not from what is newest: that may be another's text already.
@@ -142,7 +142,7 @@ def _save(act: Act, view: LetterView, form: Any) -> None:
 def _merge(view: LetterView, form: Any) -> dict[str, merge.Merged]:
     """Put what was saved meanwhile and what is in the form together, in the form; nothing is saved."""
     result = {}
-    for code, stored in db.read(service.working_copy, current_act(), letter_id=view.id).items():
+    for code, stored in db.read(service.working_copy, current_actor(), letter_id=view.id).items():
         began, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
         if began and form[f"version_{code}"].data != stored.version:
             result[code] = merge.merged(began, stored.text, yours)
@@ -154,15 +154,15 @@ def _looks(source: str) -> dict[str, Any]:
     """How one language's editing text will look: the text, or what has to be mended first."""
     try:
         return {"text": plain_text.parse(source), "problems": ()}
-    except Invalid as error:
+    except ValidationError as error:
         return {"text": None, "problems": error.problems}
 
 
-def _problems(letter_id: str) -> tuple[Problem, ...]:
+def _problems(letter_id: str) -> tuple[FieldError, ...]:
     """What keeps the saved working copy from being published."""
     try:
-        db.read(service.draft, current_act(), letter_id=letter_id)
-    except Invalid as error:
+        db.read(service.draft, current_actor(), letter_id=letter_id)
+    except ValidationError as error:
         return error.problems
     return ()
 
@@ -170,7 +170,7 @@ def _problems(letter_id: str) -> tuple[Problem, ...]:
 @route(bp, "/drafts/<letter_id>/publish", Permission.revision_publish, methods=("GET", "POST"))
 def publish(letter_id: str) -> ResponseReturnValue:
     """See what would be published, and publish it."""
-    act = current_act()
+    act = current_actor()
     view = db.read(service.letter, act, letter_id=letter_id)
     copy = db.read(service.working_copy, act, letter_id=letter_id)
     form, problems, conflict = PublishForm(), _problems(letter_id), None
@@ -184,12 +184,14 @@ def publish(letter_id: str) -> ResponseReturnValue:
                 versions=versions,
                 note=form.note.data,
             )
-        except Invalid as error:
+        except ValidationError as error:
             problems = error.problems
         except (Conflict, ValueError) as error:
-            conflict = error.sentence if isinstance(error, Conflict) else say("Load the page again.")
+            conflict = error.sentence if isinstance(error, Conflict) else msg("Load the page again.")
         else:
-            return done(say("The revision is published."), "drafting.revision", revision_id=revision.id)
+            return flash_and_redirect(
+                msg("The revision is published."), "drafting.revision", revision_id=revision.id
+            )
     changes = None if problems else db.read(service.draft_changes, act, letter_id=letter_id)
     page = render_template(
         "drafting/publish.html",

@@ -10,8 +10,8 @@ from wtforms.validators import Length, Optional
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import Invalid
-from portal.core.i18n.messages import say
+from portal.core.errors import ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.brief import MAX_BYTES, read_toml
@@ -21,9 +21,9 @@ from portal.drafting.service import languages_first
 from portal.drafting.views.base import bp
 from portal.drafting.wizard import examples
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.web.forms import Form
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 
 class BriefForm(Form):
@@ -41,7 +41,7 @@ class BriefForm(Form):
 @route(bp, "/campaigns/<campaign_id>/letters", Permission.letter_read)
 def letters(campaign_id: str) -> ResponseReturnValue:
     """The campaign's letters."""
-    act = current_act()
+    act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     found = db.read(service.letters_of, act, campaign_id=campaign_id)
     return render_template("drafting/letters.html", campaign=campaign, letters=found)
@@ -50,7 +50,7 @@ def letters(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
 def new(campaign_id: str) -> ResponseReturnValue:
     """Compose a letter from a brief."""
-    act = current_act()
+    act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     form, problems = BriefForm(), ()
     if form.validate_on_submit():
@@ -59,7 +59,7 @@ def new(campaign_id: str) -> ResponseReturnValue:
         try:
             brief = read_toml(data or (form.text.data or "").encode(), "brief.toml")
             letter = db.run(service.create_letter, act, campaign_id=campaign_id, brief=brief)
-        except Invalid as error:
+        except ValidationError as error:
             problems = error.problems  # type: ignore[assignment]  # of another length
         else:
             return composed(letter)
@@ -71,17 +71,17 @@ def new(campaign_id: str) -> ResponseReturnValue:
 
 def composed(letter: service.LetterView) -> ResponseReturnValue:
     """On to the draft; first to the exhibits that it names, where their files are still missing."""
-    if db.read(described, current_act(), letter.campaign_id):
-        said = say("The draft is composed. It names exhibits whose files are still missing.")
-        return done(said, "evidence.several", campaign_id=letter.campaign_id, letter=letter.id)
-    said = say("The draft is composed. Read it, and change what you want.")
-    return done(said, "drafting.edit", letter_id=letter.id)
+    if db.read(described, current_actor(), letter.campaign_id):
+        said = msg("The draft is composed. It names exhibits whose files are still missing.")
+        return flash_and_redirect(said, "evidence.several", campaign_id=letter.campaign_id, letter=letter.id)
+    said = msg("The draft is composed. Read it, and change what you want.")
+    return flash_and_redirect(said, "drafting.edit", letter_id=letter.id)
 
 
 @route(bp, "/drafts/<letter_id>", Permission.letter_read)
 def letter(letter_id: str) -> ResponseReturnValue:
     """A letter: its revisions, and for staff the way to its working copy."""
-    act = current_act()
+    act = current_actor()
     view = db.read(service.letter, act, letter_id=letter_id)
     campaign = db.read(campaigns.get, act, view.campaign_id)
     return render_template("drafting/letter.html", letter=view, campaign=campaign)
@@ -93,7 +93,7 @@ def letter(letter_id: str) -> ResponseReturnValue:
 @route(bp, "/revisions/<revision_id>", Permission.revision_read)
 def revision(revision_id: str) -> ResponseReturnValue:
     """Read a revision in its languages side by side."""
-    act = current_act()
+    act = current_actor()
     view = db.read(service.revision, act, revision_id=revision_id)
     letter_view = db.read(service.letter, act, letter_id=view.letter_id)
     return render_template(
@@ -109,8 +109,8 @@ def revision(revision_id: str) -> ResponseReturnValue:
 @route(bp, "/revisions/<revision_id>/read", Permission.reading_confirm, methods=("POST",))
 def read(revision_id: str) -> ResponseReturnValue:
     """Say that it was read."""
-    act = current_act()
+    act = current_actor()
     db.run(service.confirm_read, act, revision_id=revision_id)
     view = db.read(service.revision, act, revision_id=revision_id)
     here = db.read(service.letter, act, letter_id=view.letter_id).campaign_id
-    return done(say("Noted: you have read this revision."), "desk.campaign", campaign_id=here)
+    return flash_and_redirect(msg("Noted: you have read this revision."), "desk.campaign", campaign_id=here)

@@ -12,8 +12,8 @@ from wtforms import RadioField, TextAreaField
 from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
-from portal.core.errors import Invalid
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
@@ -26,9 +26,9 @@ from portal.drafting.text.edits import Change, ChangeKind
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharedWhen
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.web.forms import Form
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 _ADDRESS = "/revisions/<revision_id>/passages/<section_id>/<block_id>"
 
@@ -40,7 +40,7 @@ class Heard(Form):
 
     def heard_by(self, how: Rules) -> Any:
         """The same form with the audiences that the acting seat has in this campaign."""
-        is_staff = current_act().is_staff
+        is_staff = current_actor().is_staff
         everybody = _l("All members that take part")
         if how.shared is SharedWhen.moderated and not is_staff:
             everybody = _l("All members that take part, once the secretariat has looked at it")
@@ -95,54 +95,63 @@ def passage(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
 @route(bp, f"{_ADDRESS}/comments", Permission.comment_write, methods=("POST",))
 def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnValue:
     """Comment on the passage."""
-    act, place = current_act(), place_of(section_id, block_id)
+    act, place = current_actor(), place_of(section_id, block_id)
     revision = db.read(service.revision, act, revision_id=revision_id)
     form, problems = CommentForm().heard_by(_rules(revision.letter_id)), ()
     if form.validate_on_submit():
         try:
             made = db.run(
-                comments.comment, act, revision_id=revision_id, place=place, quote="", text=form.text.data,
+                comments.comment,
+                act,
+                revision_id=revision_id,
+                place=place,
+                quote="",
+                text=form.text.data,
                 language=languages_first(revision.document.languages, language())[0],
                 audience=Audience(form.audience.data),
-            )  # fmt: skip
-        except Invalid as error:
+            )
+        except ValidationError as error:
             problems = error.problems  # type: ignore[assignment]  # of another length
         else:
             where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return done(_thanks(is_held=made.is_held), ".passage", **where)
+            return flash_and_redirect(_thanks(is_held=made.is_held), ".passage", **where)
     return _page(revision_id, place, comment_form=form, problems=problems)
 
 
 @route(bp, f"{_ADDRESS}/proposals/<code>", Permission.comment_write, methods=("POST",))
 def propose(revision_id: str, section_id: str, block_id: str, code: str) -> ResponseReturnValue:
     """Propose other words for the passage in the language *code*."""
-    act, place = current_act(), place_of(section_id, block_id)
+    act, place = current_actor(), place_of(section_id, block_id)
     revision = db.read(service.revision, act, revision_id=revision_id)
     source = passages.passage(revision.document, code, place).source
     form, problems = ProposeForm(prefix=f"{code}-").heard_by(_rules(revision.letter_id)), ()
     if form.validate_on_submit():
         try:
             (made,) = db.run(
-                proposals.propose, act, revision_id=revision_id, language=code,
-                changes=[form.change(place, source)], reason=form.reason.data or "",
+                proposals.propose,
+                act,
+                revision_id=revision_id,
+                language=code,
+                changes=[form.change(place, source)],
+                reason=form.reason.data or "",
                 audience=Audience(form.audience.data),
-            )  # fmt: skip
-        except Invalid as error:
+            )
+        except ValidationError as error:
             problems = error.problems  # type: ignore[assignment]  # of another length
         else:
             where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return done(_thanks(is_held=made.is_held), ".passage", **where)
+            return flash_and_redirect(_thanks(is_held=made.is_held), ".passage", **where)
     return _page(revision_id, place, propose_forms={code: form}, problems=problems)
 
 
-def _thanks(*, is_held: bool) -> Sentence:
+def _thanks(*, is_held: bool) -> LazyMessage:
     if is_held:
-        return say("Kept. The association’s counsel looks at it before other members can read it.")
-    return say("Kept. You see here what becomes of it.")
+        return msg("Kept. The association’s counsel looks at it before other members can read it.")
+    return msg("Kept. You see here what becomes of it.")
 
 
 def _rules(letter_id: str) -> Rules:
-    act = current_act()
+    act = current_actor()
     letter = db.read(service.letter, act, letter_id=letter_id)
     return db.read(policy.rules, act, campaign_id=letter.campaign_id)
 
@@ -155,7 +164,7 @@ def _page(
     propose_forms: Mapping[str, ProposeForm] | None = None,
     problems: tuple[Any, ...] = (),
 ) -> ResponseReturnValue:
-    act = current_act()
+    act = current_actor()
     revision = db.read(service.revision, act, revision_id=revision_id)
     letter, how = db.read(service.letter, act, letter_id=revision.letter_id), _rules(revision.letter_id)
     codes = languages_first(revision.document.languages, language())
@@ -165,8 +174,14 @@ def _page(
     }
     where: dict[str, Any] = {"section_id": place[0] or "-", "block_id": place[1] or "-"}
     page = render_template(
-        "drafting/passage.html", revision=revision, letter=letter, how=how, codes=codes,
-        texts=texts, where=where, address=url_for(".passage", revision_id=revision_id, **where),
+        "drafting/passage.html",
+        revision=revision,
+        letter=letter,
+        how=how,
+        codes=codes,
+        texts=texts,
+        where=where,
+        address=url_for(".passage", revision_id=revision_id, **where),
         threads=[
             one for one in db.read(comments.threads, act, revision_id=revision_id) if one.place == place
         ],
@@ -174,6 +189,8 @@ def _page(
             one for one in db.read(proposals.proposals, act, revision_id=revision_id) if one.place == place
         ],
         comment_form=comment_form or CommentForm(None).heard_by(how),
-        propose_forms={**forms, **(propose_forms or {})}, wrong=tuple(propose_forms or ()), problems=problems,
-    )  # fmt: skip
+        propose_forms={**forms, **(propose_forms or {})},
+        wrong=tuple(propose_forms or ()),
+        problems=problems,
+    )
     return page, 422 if comment_form or propose_forms else 200

@@ -10,8 +10,8 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg, text_in
 from portal.core.i18n.salutations import listed
 from portal.core.parsing import number_of
 from portal.core.permissions import Permission
@@ -37,25 +37,25 @@ from portal.drafting.wizard.questions import LAWS, LISTS, answers, first_answers
 from portal.drafting.wizard.service import Guided, StaleStep
 from portal.drafting.wizard.steps import ASKED, EXAMPLES, TITLES, Step, assembled, step_of
 from portal.web.access import route
-from portal.web.context import current_act, language
-from portal.web.responses import as_file, done
+from portal.web.context import current_actor, language
+from portal.web.responses import as_file, flash_and_redirect
 
 
 @route(bp, "/campaigns/<campaign_id>/brief", Permission.letter_create)
 def brief(campaign_id: str) -> ResponseReturnValue:
     """The steps of the brief: what is done, what lacks."""
-    act = current_act()
+    act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     view = db.read(wizard.guided, act, campaign_id=campaign_id)
     letters = db.read(service.letters_of, act, campaign_id=campaign_id)
     form = StartForm()
     form.source.choices = [
-        ("", say("Nothing: empty pages").render(language())),
+        ("", msg("Nothing: empty pages").render(language())),
         *(
-            (one.id, say("Letter %(n)s: %(title)s", n=one.number, title=_text(one.title)).render(language()))
+            (one.id, msg("Letter %(n)s: %(title)s", n=one.number, title=_text(one.title)).render(language()))
             for one in letters
         ),
-        *((law, say("The example for: %(law)s", law=LAWS[law]).render(language())) for law in EXAMPLES),
+        *((law, msg("The example for: %(law)s", law=LAWS[law]).render(language())) for law in EXAMPLES),
     ]
     return render_template(
         "drafting/brief.html", campaign=campaign, brief=view, form=form, steps=_steps(campaign_id, view)
@@ -80,15 +80,15 @@ def _steps(campaign_id: str, view: Guided) -> list[dict[str, Any]]:
                 step=step.value,
                 lacks="yes" if step in view.parts and step in view.lacks else None,
             ),
-            "action": (say("Change") if view.is_done(step) else say("Fill in")).render(language()),
+            "action": (msg("Change") if view.is_done(step) else msg("Fill in")).render(language()),
         }
         for step in Step
     ]
     last = {
-        "title": say("Review and compose").render(language()),
+        "title": msg("Review and compose").render(language()),
         "state": "now" if view.is_whole else "later",
-        "text": say("See the letter that these answers make.").render(language()),
-        "action": say("Look at the letter").render(language()),
+        "text": msg("See the letter that these answers make.").render(language()),
+        "action": msg("Look at the letter").render(language()),
     }
     if view.is_whole:
         last["href"] = url_for("drafting.brief_look", campaign_id=campaign_id)
@@ -105,7 +105,7 @@ def _lacks(view: Guided, step: Step) -> str:
     labels = list(dict.fromkeys(one.label.render(language()) for one in asked if one in lacking))
     if not labels:
         return " ".join(one.sentence.render(language()) for one in view.lacks.get(step, ()))
-    return say("To complete or correct: %(what)s", what=listed(labels, language())).render(language())
+    return msg("To complete or correct: %(what)s", what=listed(labels, language())).render(language())
 
 
 def _groups(view: Guided, step: Step, part: Mapping[str, Any]) -> tuple[Group, ...]:
@@ -117,7 +117,7 @@ def brief_step(campaign_id: str, step: str) -> ResponseReturnValue:
     """One step: saved when it is left, complete or not."""
     if step not in list(Step):
         raise NotFound
-    here, act = Step(step), current_act()
+    here, act = Step(step), current_actor()
     view = db.read(wizard.guided, act, campaign_id=campaign_id)
     if request.method == "GET":
         return _page(campaign_id, view, here, view.parts.get(here))
@@ -138,7 +138,7 @@ def brief_step(campaign_id: str, step: str) -> ResponseReturnValue:
         )
     except StaleStep as error:
         return _page(campaign_id, view, here, part, clash=error, status=409)
-    except Invalid as error:
+    except ValidationError as error:
         return _page(campaign_id, view, here, part, problems=error.problems, status=422)
     return _onwards(campaign_id, here, part)
 
@@ -162,7 +162,7 @@ def _with_rows(step: Step, part: dict[str, Any]) -> dict[str, Any]:
 
 def _onwards(campaign_id: str, step: Step, part: Mapping[str, Any]) -> ResponseReturnValue:
     """Where a saved step leads: to the next, to itself for more entries or what is wrong, or to the list."""
-    view = db.read(wizard.guided, current_act(), campaign_id=campaign_id)
+    view = db.read(wizard.guided, current_actor(), campaign_id=campaign_id)
     again = any(request.form.get(what) for what in ("add", "remove", "up")) or by_itself()
     if not again and is_answered_badly(_groups(view, step, part), view.lacks.get(step, ())):
         return _page(campaign_id, view, step, part, status=422)
@@ -186,7 +186,7 @@ def _page(
     part: Mapping[str, Any] | None,
     *,
     clash: StaleStep | None = None,
-    problems: tuple[Problem, ...] = (),
+    problems: tuple[FieldError, ...] = (),
     status: int = 200,
 ) -> ResponseReturnValue:
     saved = clash.theirs if clash else view.saved.get(step)
@@ -201,19 +201,29 @@ def _page(
     left = tell(form, groups, lacks, language())
     page = render_template(
         "drafting/brief_step.html",
-        campaign=db.read(campaigns.get, current_act(), campaign_id),
-        brief=view, step=step, steps=list(Step), title=TITLES[step], asked=ASKED[step],
-        groups=groups, form=form, problems=(*problems, *left), saved=saved, rows=LISTS.get(step),
-        clash=clash, theirs=differing(groups, _groups(view, step, clash.theirs.answers)) if clash else (),
-        by_itself=by_itself(), whole=_steps(campaign_id, view),
-    )  # fmt: skip
+        campaign=db.read(campaigns.get, current_actor(), campaign_id),
+        brief=view,
+        step=step,
+        steps=list(Step),
+        title=TITLES[step],
+        asked=ASKED[step],
+        groups=groups,
+        form=form,
+        problems=(*problems, *left),
+        saved=saved,
+        rows=LISTS.get(step),
+        clash=clash,
+        theirs=differing(groups, _groups(view, step, clash.theirs.answers)) if clash else (),
+        by_itself=by_itself(),
+        whole=_steps(campaign_id, view),
+    )
     return page, status
 
 
 @route(bp, "/campaigns/<campaign_id>/brief/file", Permission.letter_create)
 def brief_file(campaign_id: str) -> ResponseReturnValue:
     """The answers as a file, complete or not, for another campaign or a rehearsal."""
-    view = db.read(wizard.guided, current_act(), campaign_id=campaign_id)
+    view = db.read(wizard.guided, current_actor(), campaign_id=campaign_id)
     headers = {"Content-Disposition": as_file("brief.toml")}
     return Response(toml_of(assembled(view.parts, view.known)), mimetype="application/toml", headers=headers)
 
@@ -221,7 +231,7 @@ def brief_file(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/brief/begin", Permission.letter_create, methods=("POST",))
 def brief_begin(campaign_id: str) -> ResponseReturnValue:
     """Answer all steps as an earlier letter or an example does, or clear them."""
-    act, source = current_act(), request.form.get("source", "")
+    act, source = current_actor(), request.form.get("source", "")
     if source in EXAMPLES:
         given: Mapping[str, Any] = read_toml(
             examples.example(EXAMPLES[source], act.at.date()).encode()
@@ -241,21 +251,21 @@ def brief_begin(campaign_id: str) -> ResponseReturnValue:
         brief=given,
         version=version,
     )
-    said: Sentence = (
-        say("The pages are filled in. Go through them and replace what is different.")
+    said: LazyMessage = (
+        msg("The pages are filled in. Go through them and replace what is different.")
         if given
-        else say("The pages are empty.")
+        else msg("The pages are empty.")
     )
-    return done(said, "drafting.brief", campaign_id=campaign_id)
+    return flash_and_redirect(said, "drafting.brief", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/brief/look", Permission.letter_create, methods=("GET", "POST"))
 def brief_look(campaign_id: str) -> ResponseReturnValue:
     """The letter that the brief makes; the button makes it the campaign's next draft."""
-    act = current_act()
+    act = current_actor()
     view = db.read(wizard.guided, act, campaign_id=campaign_id)
     composition: Composition | None = None
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     try:
         if request.method == "POST":
             letter = db.run(
@@ -266,7 +276,7 @@ def brief_look(campaign_id: str) -> ResponseReturnValue:
             )
             return composed(letter)
         composition = db.read(wizard.preview, act, campaign_id=campaign_id)
-    except Invalid as error:
+    except ValidationError as error:
         problems = error.problems
     page = render_template(
         "drafting/brief_look.html",

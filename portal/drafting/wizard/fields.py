@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Final
 
-from portal.core.errors import Problem
+from portal.core.errors import FieldError
 from portal.core.i18n.field_labels import FIELDS
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.parsing import number_of
 from portal.drafting.composition.clauses import one_line
 
@@ -45,10 +45,10 @@ class Question:
 
     path: str
     kind: Kind
-    label: Sentence
+    label: LazyMessage
     value: Any = None
-    hint: Sentence | None = None
-    options: tuple[tuple[str, str | Sentence], ...] = ()
+    hint: LazyMessage | None = None
+    options: tuple[tuple[str, str | LazyMessage], ...] = ()
     language: str | None = None
     needed: bool = False
     aside: bool = False
@@ -63,12 +63,12 @@ class Question:
 class Group:
     """Questions under one heading; ``row`` is the path where they are one of several alike, ``facts[2]``."""
 
-    heading: Sentence | None
+    heading: LazyMessage | None
     questions: tuple[Question, ...]
     row: str | None = None
 
 
-CHOOSE: Final = say("Choose")
+CHOOSE: Final = msg("Choose")
 """What stands in a list to open before anything is chosen."""
 
 
@@ -98,15 +98,22 @@ def put(value: dict[str, Any], path: str, one: Any) -> None:
 
 
 def texts(
-    path: str, label: Sentence, value: Any, languages: Sequence[str], *, kind: Kind = Kind.line,
-    needed: bool = True, aside: bool = False, hint: Sentence | None = None,
-) -> tuple[Question, ...]:  # fmt: skip
+    path: str,
+    label: LazyMessage,
+    value: Any,
+    languages: Sequence[str],
+    *,
+    kind: Kind = Kind.line,
+    needed: bool = True,
+    aside: bool = False,
+    hint: LazyMessage | None = None,
+) -> tuple[Question, ...]:
     """A question for each language of the letter."""
     return tuple(
         Question(
             f"{path}.{language}",
             kind,
-            say("%(what)s (%(language)s)", what=label, language=FIELDS.get(language, language)),
+            msg("%(what)s (%(language)s)", what=label, language=FIELDS.get(language, language)),
             at(value, f"{path}.{language}"),
             hint if n == 0 else None,
             language=language,
@@ -161,7 +168,7 @@ def typed_of(one: Question) -> Any:
     return bool(one.value) if one.kind is Kind.yes else (one.value or "")
 
 
-def concerned(groups: Iterable[Group], problem: Problem) -> Question | None:
+def concerned(groups: Iterable[Group], problem: FieldError) -> Question | None:
     """The question that a problem of the brief is about, or None."""
     where = str(problem.where)
     every = [one for group in groups for one in group.questions]

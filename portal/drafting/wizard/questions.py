@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from portal.core.i18n.categories import category_words, is_field
 from portal.core.i18n.field_labels import FIELDS
-from portal.core.i18n.messages import LANGUAGES, Sentence, say, text_in
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, text_in
 from portal.core.i18n.salutations import listed
 from portal.drafting.composition.brief import JURISDICTIONS, Basis, Paper, Publication, Tone, Translation
 from portal.drafting.composition.clauses import SLOT, Clause, Purpose
@@ -17,38 +17,38 @@ from portal.drafting.text.markup import plain
 from portal.drafting.wizard.fields import CHOOSE, Group, Kind, Question, answered, at, texts
 from portal.drafting.wizard.steps import Known, Step
 
-Options = tuple[tuple[str, str | Sentence], ...]
+Options = tuple[tuple[str, str | LazyMessage], ...]
 
-LAWS: Final[Mapping[str, Sentence]] = {
-    "jp": say("Japan"),
-    "eu": say("European Union"),
-    "uk": say("United Kingdom"),
-    "us": say("United States"),
+LAWS: Final[Mapping[str, LazyMessage]] = {
+    "jp": msg("Japan"),
+    "eu": msg("European Union"),
+    "uk": msg("United Kingdom"),
+    "us": msg("United States"),
 }
-TONES: Final[Mapping[Tone, Sentence]] = {
-    Tone.request: say("Request (要望書): the usual first letter"),
-    Tone.notice: say("Formal notice (申入書): calls upon the company to act"),
-    Tone.warning: say("Warning (警告書): the last letter before other steps"),
+TONES: Final[Mapping[Tone, LazyMessage]] = {
+    Tone.request: msg("Request (要望書): the usual first letter"),
+    Tone.notice: msg("Formal notice (申入書): calls upon the company to act"),
+    Tone.warning: msg("Warning (警告書): the last letter before other steps"),
 }
-PUBLICATIONS: Final[Mapping[Publication, Sentence]] = {
-    Publication.nothing: say("Nothing"),
-    Publication.letter: say("The letter, without the members’ names"),
-    Publication.names: say("The letter, with the names of those who agree to that"),
+PUBLICATIONS: Final[Mapping[Publication, LazyMessage]] = {
+    Publication.nothing: msg("Nothing"),
+    Publication.letter: msg("The letter, without the members’ names"),
+    Publication.names: msg("The letter, with the names of those who agree to that"),
 }
-BASES: Final[Mapping[Basis, Sentence]] = {
-    Basis.observed: say("It was observed, and the exhibits show it"),
-    Basis.belief: say("The members believe it; the letter says so"),
+BASES: Final[Mapping[Basis, LazyMessage]] = {
+    Basis.observed: msg("It was observed, and the exhibits show it"),
+    Basis.belief: msg("The members believe it; the letter says so"),
 }
-DEMANDS: Final[Mapping[str, Sentence]] = {
-    "stop-training": say("Stop training on members’ works without permission"),
-    "filter-outputs": say("Filter the outputs"),
-    "remove-outputs": say("Remove the outputs that are exhibits"),
-    "disclose-sources": say("Disclose the sources of the training data"),
-    "preserve-evidence": say("Preserve the records"),
-    "answer-claims": say("Name a contact for members’ claims, and answer them"),
-    "answer-claims-by-channel": say("Answer the claims that come by the named channel"),
-    "talk-licences": say("Name somebody to speak with about licences"),
-    "written-confirmation": say("Confirm in writing what will be done"),
+DEMANDS: Final[Mapping[str, LazyMessage]] = {
+    "stop-training": msg("Stop training on members’ works without permission"),
+    "filter-outputs": msg("Filter the outputs"),
+    "remove-outputs": msg("Remove the outputs that are exhibits"),
+    "disclose-sources": msg("Disclose the sources of the training data"),
+    "preserve-evidence": msg("Preserve the records"),
+    "answer-claims": msg("Name a contact for members’ claims, and answer them"),
+    "answer-claims-by-channel": msg("Answer the claims that come by the named channel"),
+    "talk-licences": msg("Name somebody to speak with about licences"),
+    "written-confirmation": msg("Confirm in writing what will be done"),
 }
 GOVERNS: Final = "jurisdictions"
 OTHERS: Final = "others"
@@ -68,17 +68,17 @@ class Asking:
     languages: tuple[str, ...]
     reader: str
 
-    def rows(self, path: str, make: Callable[[str], Iterable[Question]], heading: Sentence) -> list[Group]:
+    def rows(self, path: str, make: Callable[[str], Iterable[Question]], heading: LazyMessage) -> list[Group]:
         """A group for each entry of the list at *path*; *heading* has a place for its number."""
         return [
-            Group(say(heading.msgid, n=n), tuple(make(f"{path}[{n}]")), f"{path}[{n}]")
+            Group(msg(heading.msgid, n=n), tuple(make(f"{path}[{n}]")), f"{path}[{n}]")
             for n in range(1, len(at(self.part, path) or ()) + 1)
         ]
 
-    def one(self, path: str, kind: Kind, label: Sentence, **more: Any) -> Question:
+    def one(self, path: str, kind: Kind, label: LazyMessage, **more: Any) -> Question:
         return Question(path, kind, label, at(self.part, path), **more)
 
-    def texts(self, path: str, label: Sentence, **more: Any) -> tuple[Question, ...]:
+    def texts(self, path: str, label: LazyMessage, **more: Any) -> tuple[Question, ...]:
         return texts(path, label, self.part, self.languages, **more)
 
 
@@ -124,17 +124,17 @@ def _coalition(a: Asking) -> Iterable[Group]:
         (
             *a.texts(
                 "fields",
-                say("Fields in which the members are active"),
-                hint=say("The letter says: “… whose members are active in …”"),
+                msg("Fields in which the members are active"),
+                hint=msg("The letter says: “… whose members are active in …”"),
             ),
             a.one(
                 "coalition.categories",
                 Kind.yes,
-                say("Say as well in which fields the members work that the letter names"),
+                msg("Say as well in which fields the members work that the letter names"),
             ),
         ),
     )
-    yield from a.rows("coalition.flagships", lambda row: _flagship(a, row), say("Well-known member %(n)s"))
+    yield from a.rows("coalition.flagships", lambda row: _flagship(a, row), msg("Well-known member %(n)s"))
 
 
 def _flagship(a: Asking, row: str) -> Iterable[Question]:
@@ -145,16 +145,16 @@ def _flagship(a: Asking, row: str) -> Iterable[Question]:
     yield a.one(
         f"{row}.member",
         Kind.one,
-        say("Member"),
+        msg("Member"),
         options=(("", CHOOSE), *options.items()),
         needed=True,
-        hint=say("It is named only if it agrees to that when it signs."),
+        hint=msg("It is named only if it agrees to that when it signs."),
     )
     yield a.one(
         f"{row}.works",
         Kind.lines,
-        say("Works that everybody knows, a title each line"),
-        hint=say("As they stand in its works list."),
+        msg("Works that everybody knows, a title each line"),
+        hint=msg("As they stand in its works list."),
     )
 
 
@@ -162,29 +162,29 @@ def _addressee(a: Asking) -> Iterable[Group]:
     yield Group(
         None,
         (
-            *a.texts("delivery", say("How it is delivered"), hint=say("Such as: By courier and by e-mail")),
+            *a.texts("delivery", msg("How it is delivered"), hint=msg("Such as: By courier and by e-mail")),
             a.one(
                 "paper",
                 Kind.one,
-                say("Paper"),
-                options=(("", say("A4")), (Paper.letter, say("US Letter"))),
-                hint=say("The United States and Canada print on US Letter, all others on A4."),
+                msg("Paper"),
+                options=(("", msg("A4")), (Paper.letter, msg("US Letter"))),
+                hint=msg("The United States and Canada print on US Letter, all others on A4."),
             ),
             a.one(
                 "addressee.language",
                 Kind.one,
-                say("Language that the addressee reads"),
-                options=(("", say("Not known")), *((one, FIELDS[one]) for one in LANGUAGES if one in FIELDS)),
-                hint=say("The letter begins with the text in this language."),
+                msg("Language that the addressee reads"),
+                options=(("", msg("Not known")), *((one, FIELDS[one]) for one in LANGUAGES if one in FIELDS)),
+                hint=msg("The letter begins with the text in this language."),
             ),
         ),
     )
     yield Group(
-        say("Agent for service, if there is one"),
+        msg("Agent for service, if there is one"),
         (
-            *a.texts("addressee.agent.names", say("Name"), needed=False),
+            *a.texts("addressee.agent.names", msg("Name"), needed=False),
             *a.texts(
-                "addressee.agent.address", say("Postal address, a line each"), kind=Kind.lines, needed=False
+                "addressee.agent.address", msg("Postal address, a line each"), kind=Kind.lines, needed=False
             ),
         ),
     )
@@ -194,15 +194,15 @@ def _product(a: Asking) -> Iterable[Group]:
     yield Group(
         None,
         (
-            *a.texts("product.names", say("Name of the product")),
+            *a.texts("product.names", msg("Name of the product")),
             *a.texts(
                 "product.kind",
-                say("What it is"),
-                hint=say("Such as: a service that generates video from text prompts"),
+                msg("What it is"),
+                hint=msg("Such as: a service that generates video from text prompts"),
             ),
-            a.one("product.version", Kind.line, say("Model or version, if known")),
-            a.one("product.launched", Kind.day, say("Day of the release")),
-            a.one("product.url", Kind.line, say("Web address")),
+            a.one("product.version", Kind.line, msg("Model or version, if known")),
+            a.one("product.launched", Kind.day, msg("Day of the release")),
+            a.one("product.url", Kind.line, msg("Web address")),
         ),
     )
 
@@ -211,24 +211,24 @@ def _facts(a: Asking) -> Iterable[Group]:
     exhibits = tuple(
         (
             str(one["number"]),
-            say("%(n)s: %(title)s", n=one["number"], title=str(text_in(one["title"], a.reader))),
+            msg("%(n)s: %(title)s", n=one["number"], title=str(text_in(one["title"], a.reader))),
         )
         for one in a.known.exhibits
     )
 
     def fact(row: str) -> Iterable[Question]:
-        yield from a.texts(f"{row}.text", say("What happened"), kind=Kind.text)
+        yield from a.texts(f"{row}.text", msg("What happened"), kind=Kind.text)
         yield a.one(
             f"{row}.basis",
             Kind.one,
-            say("How it is known"),
+            msg("How it is known"),
             options=tuple(BASES.items()),
             needed=True,
         )
         if exhibits:
-            yield a.one(f"{row}.exhibits", Kind.numbers, say("Exhibits"), options=exhibits)
+            yield a.one(f"{row}.exhibits", Kind.numbers, msg("Exhibits"), options=exhibits)
 
-    return a.rows("facts", fact, say("Fact %(n)s"))
+    return a.rows("facts", fact, msg("Fact %(n)s"))
 
 
 def _law(a: Asking) -> Iterable[Group]:
@@ -244,21 +244,21 @@ def _law(a: Asking) -> Iterable[Group]:
             Question(
                 GOVERNS,
                 Kind.one,
-                say("Whose law governs the letter"),
+                msg("Whose law governs the letter"),
                 next(iter(chosen), None),
                 options=(("", CHOOSE), *laws),
             ),
-            Question(OTHERS, Kind.many, say("Other laws that it pleads as well"), chosen[1:], options=laws),
+            Question(OTHERS, Kind.many, msg("Other laws that it pleads as well"), chosen[1:], options=laws),
             a.one(
                 "frames",
                 Kind.many,
-                say("Arguments of the other side that the letter answers"),
+                msg("Arguments of the other side that the letter answers"),
                 options=tuple((one, _argument(one, a.known.clauses)) for one in arguments),
             ),
             a.one(
                 "clauses",
                 Kind.many,
-                say("Further passages, where they fit the case"),
+                msg("Further passages, where they fit the case"),
                 options=tuple((one.id, _told_apart(one, a.reader)) for one in extra),
             ),
         ),
@@ -267,7 +267,7 @@ def _law(a: Asking) -> Iterable[Group]:
 
 def _demands(a: Asking) -> Iterable[Group]:
     catalogue: Options = (
-        ("", say("In words of your own")),
+        ("", msg("In words of your own")),
         *(
             (one.id, DEMANDS.get(one.id) or _excerpt(one, a.reader))
             for one in sorted(a.known.clauses, key=lambda one: (one.order, one.id))
@@ -277,21 +277,21 @@ def _demands(a: Asking) -> Iterable[Group]:
 
     def demand(row: str) -> Iterable[Question]:
         chosen = next((one for one in a.known.clauses if one.id == at(a.part, f"{row}.clause")), None)
-        hint = chosen and say("The letter says: %(words)s", words=_words(chosen, a.reader))
-        yield a.one(f"{row}.clause", Kind.one, say("What is asked"), options=catalogue, hint=hint)
-        yield a.one(f"{row}.deadline", Kind.day, say("Deadline, if it has one"))
+        hint = chosen and msg("The letter says: %(words)s", words=_words(chosen, a.reader))
+        yield a.one(f"{row}.clause", Kind.one, msg("What is asked"), options=catalogue, hint=hint)
+        yield a.one(f"{row}.deadline", Kind.day, msg("Deadline, if it has one"))
         yield from a.texts(
-            f"{row}.text", say("In words of your own"), kind=Kind.text, needed=False, aside=chosen is not None
+            f"{row}.text", msg("In words of your own"), kind=Kind.text, needed=False, aside=chosen is not None
         )
 
-    yield from a.rows("demands", demand, say("Demand %(n)s"))
+    yield from a.rows("demands", demand, msg("Demand %(n)s"))
     yield Group(
-        say("Claims about single outputs"),
+        msg("Claims about single outputs"),
         a.texts(
             "channel",
-            say("Channel by which members send them"),
+            msg("Channel by which members send them"),
             needed=False,
-            hint=say(
+            hint=msg(
                 "Only for the demand to answer claims by a named channel."
                 " Such as: the form for rightholders on the company’s website"
             ),
@@ -307,25 +307,25 @@ def _tone(a: Asking) -> Iterable[Group]:
             a.one(
                 "tone",
                 Kind.one,
-                say("Tone"),
+                msg("Tone"),
                 options=tuple(TONES.items()),
             ),
-            a.one("languages", Kind.many, say("Languages of the letter"), options=known),
-            a.one("prevails", Kind.one, say("Language that prevails"), options=known),
+            a.one("languages", Kind.many, msg("Languages of the letter"), options=known),
+            a.one("prevails", Kind.one, msg("Language that prevails"), options=known),
             a.one(
                 "translation",
                 Kind.one,
-                say("The other language"),
+                msg("The other language"),
                 options=(
-                    ("", say("An equal part of the letter")),
-                    (Translation.annex, say("An annex: a translation for information")),
+                    ("", msg("An equal part of the letter")),
+                    (Translation.annex, msg("An annex: a translation for information")),
                 ),
             ),
             a.one(
                 "publication",
                 Kind.one,
-                say("What the public will see"),
-                options=(("", say("Not decided yet")), *PUBLICATIONS.items()),
+                msg("What the public will see"),
+                options=(("", msg("Not decided yet")), *PUBLICATIONS.items()),
             ),
         ),
     )
@@ -343,19 +343,19 @@ def _excerpt(clause: Clause, language: str) -> str:
     return words if len(words) <= most else f"{words[:most].rpartition(' ')[0] or words[:most]}…"
 
 
-def _argument(name: str, clauses: Iterable[Clause]) -> Sentence | str:
+def _argument(name: str, clauses: Iterable[Clause]) -> LazyMessage | str:
     """An argument of the other side, and the law if the library answers it under one alone."""
     laws = {one.jurisdiction for one in clauses if one.purpose is Purpose.frame and argument_of(one) == name}
     words = ARGUMENTS.get(name, name)
     law = LAWS.get(next(iter(laws))) if len(laws) == 1 else None
-    return words if law is None else say("%(argument)s (%(law)s)", argument=words, law=law)
+    return words if law is None else msg("%(argument)s (%(law)s)", argument=words, law=law)
 
 
-def _told_apart(clause: Clause, language: str) -> Sentence | str:
+def _told_apart(clause: Clause, language: str) -> LazyMessage | str:
     """The beginning of a passage, behind the law that it pleads."""
     words = _excerpt(clause, language)
     law = LAWS.get(clause.jurisdiction)
-    return words if law is None else say("%(law)s: %(words)s", law=law, words=words)
+    return words if law is None else msg("%(law)s: %(words)s", law=law, words=words)
 
 
 _STEPS: Final[Mapping[Step, Callable[[Asking], Iterable[Group]]]] = {
@@ -367,9 +367,9 @@ _STEPS: Final[Mapping[Step, Callable[[Asking], Iterable[Group]]]] = {
     Step.demands: _demands,
     Step.tone: _tone,
 }
-LISTS: Final[Mapping[Step, tuple[str, Sentence]]] = {
-    Step.coalition: ("coalition.flagships", say("Add a well-known member")),
-    Step.facts: ("facts", say("Add a fact")),
-    Step.demands: ("demands", say("Add a demand")),
+LISTS: Final[Mapping[Step, tuple[str, LazyMessage]]] = {
+    Step.coalition: ("coalition.flagships", msg("Add a well-known member")),
+    Step.facts: ("facts", msg("Add a fact")),
+    Step.demands: ("demands", msg("Add a demand")),
 }
 """The steps with a list of entries alike: its path, and the words of the button that adds one."""

@@ -11,10 +11,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import canonical
-from portal.core.errors import Invalid, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.brief import MAX_BYTES, from_json
@@ -37,15 +37,15 @@ from portal.evidence import service as evidence
 from portal.members import service as members
 
 
-class StaleStep(Stale):
+class StaleStep(StaleDataError):
     """Somebody saved the same step meanwhile; nothing is overwritten and both answers are at hand."""
 
     def __init__(self, theirs: Saved) -> None:
         super().__init__(
-            say(
+            msg(
                 "%(name)s saved this page while you were filling it in. Nothing was overwritten: take over"
                 " what you need and save again.",
-                name=theirs.saved_by_name or say("Somebody else"),
+                name=theirs.saved_by_name or msg("Somebody else"),
             )
         )
         self.theirs = theirs
@@ -70,7 +70,7 @@ class Guided:
 
     saved: Mapping[Step, Saved]
     known: Known
-    lacks: Mapping[Step, tuple[Problem, ...]]
+    lacks: Mapping[Step, tuple[FieldError, ...]]
     version: int
 
     @property
@@ -89,9 +89,9 @@ class Guided:
         return step in self.parts and step not in self.lacks
 
 
-def guided(session: Session, act: Act, *, campaign_id: str) -> Guided:
+def guided(session: Session, act: Actor, *, campaign_id: str) -> Guided:
     """The campaign's guided brief as it stands. Raises `NotFound`."""
-    require(act, Permission.letter_create)
+    require_permission(act, Permission.letter_create)
     campaign = campaigns.get(session, act, campaign_id)
     rows = session.scalars(sa.select(BriefPart).where(BriefPart.campaign_id == campaign_id))
     saved = {Step(row.step): Saved(row.answers, row.version, row.saved_at, row.saved_by_name) for row in rows}
@@ -107,18 +107,18 @@ def guided(session: Session, act: Act, *, campaign_id: str) -> Guided:
 
 
 def save_step(
-    session: Session, act: Act, *, campaign_id: str, step: Step, answers: Mapping[str, Any], version: int
+    session: Session, act: Actor, *, campaign_id: str, step: Step, answers: Mapping[str, Any], version: int
 ) -> None:
     """Keep what a step was answered with, complete or not.
 
     *version* is the one that its page began from, 0 where there was none. Raises `StaleStep` where
-    the step was saved in between with other answers, `Invalid` for more than a brief can hold.
+    the step was saved in between with other answers, `ValidationError` for more than a brief can hold.
     """
-    require(act, Permission.letter_create)
+    require_permission(act, Permission.letter_create)
     if len(canonical(answers)) > MAX_BYTES:
-        raise Invalid([Problem(step.value, say("This is more than a brief can hold."))])
+        raise ValidationError([FieldError(step.value, msg("This is more than a brief can hold."))])
     campaigns.get(session, act, campaign_id)
-    campaigns.hold(session, campaign_id)
+    campaigns.lock_campaign(session, campaign_id)
     before = guided(session, act, campaign_id=campaign_id)
     stored = before.saved.get(step)
     if stored is not None:
@@ -131,36 +131,36 @@ def save_step(
 
 
 def start_again(
-    session: Session, act: Act, *, campaign_id: str, brief: Mapping[str, Any], version: int
+    session: Session, act: Actor, *, campaign_id: str, brief: Mapping[str, Any], version: int
 ) -> None:
     """Answer all steps as *brief* (its JSON) does; an empty one clears them.
 
-    *version* is that of the whole guided brief as it was shown. Raises `Stale` if a step was saved since.
+    *version* is that of the whole guided brief as it was shown. Raises `StaleDataError` if a step was saved since.
     """
-    require(act, Permission.letter_create)
+    require_permission(act, Permission.letter_create)
     campaigns.get(session, act, campaign_id)
-    campaigns.hold(session, campaign_id)
+    campaigns.lock_campaign(session, campaign_id)
     known = _require_seen(session, act, campaign_id, version).known
     parts = parts_of(from_json(brief).as_json(), known) if brief else {}
     for step in Step:
         _keep(session, act, campaign_id, step, parts.get(step, {}))
 
 
-def preview(session: Session, act: Act, *, campaign_id: str) -> Composition:
-    """The letter that the guided brief makes now. Raises `Invalid` with all that keeps it from being one."""
+def preview(session: Session, act: Actor, *, campaign_id: str) -> Composition:
+    """The letter that the guided brief makes now. Raises `ValidationError` with all that keeps it from being one."""
     view = guided(session, act, campaign_id=campaign_id)
     names = members.association(session).names
     return compose(_brief(view), names, clauses_now(session), on=act.at.date())
 
 
-def compose_letter(session: Session, act: Act, *, campaign_id: str, version: int) -> service.LetterView:
+def compose_letter(session: Session, act: Actor, *, campaign_id: str, version: int) -> service.LetterView:
     """A letter composed from the guided brief, which is empty afterwards; the letter keeps its brief.
 
-    Raises `Stale` if a step was saved after the page was loaded that showed *version*, and `Invalid`.
+    Raises `StaleDataError` if a step was saved after the page was loaded that showed *version*, and `ValidationError`.
     """
-    require(act, Permission.letter_create)
+    require_permission(act, Permission.letter_create)
     campaigns.get(session, act, campaign_id)
-    campaigns.hold(session, campaign_id)
+    campaigns.lock_campaign(session, campaign_id)
     view = _require_seen(session, act, campaign_id, version)
     letter = service.create_letter(session, act, campaign_id=campaign_id, brief=_brief(view))
     for step in Step:
@@ -172,20 +172,20 @@ def _brief(view: Guided) -> Any:
     """The whole brief; a step that was never opened lacks, although its first answers may do."""
     unopened = [step for step in Step if step not in view.parts and step not in view.lacks]
     if unopened:
-        raise Invalid(
-            [Problem(step.value, say("This page has not been filled in yet.")) for step in unopened]
+        raise ValidationError(
+            [FieldError(step.value, msg("This page has not been filled in yet.")) for step in unopened]
         )
     return from_json(assembled(view.parts, view.known))
 
 
-def _require_seen(session: Session, act: Act, campaign_id: str, version: int) -> Guided:
+def _require_seen(session: Session, act: Actor, campaign_id: str, version: int) -> Guided:
     view = guided(session, act, campaign_id=campaign_id)
     if view.version != version:
-        raise Stale(say("The brief was saved again after you opened this page. Look at it again."))
+        raise StaleDataError(msg("The brief was saved again after you opened this page. Look at it again."))
     return view
 
 
-def _keep(session: Session, act: Act, campaign_id: str, step: Step, answers: Mapping[str, Any]) -> None:
+def _keep(session: Session, act: Actor, campaign_id: str, step: Step, answers: Mapping[str, Any]) -> None:
     """Write a step; who calls holds the campaign, so that two first saves do not meet."""
     row = session.get(BriefPart, (campaign_id, step.value), populate_existing=True)
     if row is None:

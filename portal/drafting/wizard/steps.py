@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Final
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import LANGUAGES, Sentence, say, text_in
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, text_in
 from portal.drafting.composition.brief import FORMAT, from_json
 from portal.drafting.composition.clauses import Clause
 
@@ -43,29 +43,27 @@ KEYS: Final[Mapping[Step, tuple[str, ...]]] = {
 }
 """Which fields of the brief a step answers."""
 
-TITLES: Final[Mapping[Step, Sentence]] = {
-    Step.coalition: say("The coalition"),
-    Step.addressee: say("The addressee"),
-    Step.product: say("The product"),
-    Step.facts: say("What was observed"),
-    Step.law: say("The law"),
-    Step.demands: say("The demands"),
-    Step.tone: say("Tone, languages, publication"),
+TITLES: Final[Mapping[Step, LazyMessage]] = {
+    Step.coalition: msg("The coalition"),
+    Step.addressee: msg("The addressee"),
+    Step.product: msg("The product"),
+    Step.facts: msg("What was observed"),
+    Step.law: msg("The law"),
+    Step.demands: msg("The demands"),
+    Step.tone: msg("Tone, languages, publication"),
 }
-ASKED: Final[Mapping[Step, Sentence]] = {
-    Step.coalition: say(
+ASKED: Final[Mapping[Step, LazyMessage]] = {
+    Step.coalition: msg(
         "Say for whom the letter speaks. How many members sign and who they are is computed."
     ),
-    Step.addressee: say("Look at whom the letter goes to, and say how it is delivered."),
-    Step.product: say("Name the one product or release that is the reason for the letter."),
-    Step.facts: say("Say what happened, one fact after another. What was observed has an exhibit."),
-    Step.law: say("Choose whose law the letter pleads, and which arguments of the other side it answers."),
-    Step.demands: say("Ask for a few concrete things, each with a deadline of its own or none."),
-    Step.tone: say("Choose how the letter speaks, in which languages, and what the public will see."),
+    Step.addressee: msg("Look at whom the letter goes to, and say how it is delivered."),
+    Step.product: msg("Name the one product or release that is the reason for the letter."),
+    Step.facts: msg("Say what happened, one fact after another. What was observed has an exhibit."),
+    Step.law: msg("Choose whose law the letter pleads, and which arguments of the other side it answers."),
+    Step.demands: msg("Ask for a few concrete things, each with a deadline of its own or none."),
+    Step.tone: msg("Choose how the letter speaks, in which languages, and what the public will see."),
 }
-EXAMPLES: Final[Mapping[str, str]] = {
-    "jp": "brief.toml", "eu": "eu.toml", "uk": "uk.toml", "us": "us.toml"
-}  # fmt: skip
+EXAMPLES: Final[Mapping[str, str]] = {"jp": "brief.toml", "eu": "eu.toml", "uk": "uk.toml", "us": "us.toml"}
 """For each jurisdiction the brief that ships as its example, in ``portal/rehearsal/example``."""
 
 
@@ -129,12 +127,12 @@ def assembled(parts: Parts, known: Known) -> dict[str, Any]:
     return value
 
 
-def lacking(parts: Parts, known: Known) -> dict[Step, tuple[Problem, ...]]:
+def lacking(parts: Parts, known: Known) -> dict[Step, tuple[FieldError, ...]]:
     """What keeps the brief from being whole, by step; a step that is not there lacks nothing."""
     try:
         from_json(assembled(parts, known))
-    except Invalid as error:
-        found: dict[Step, tuple[Problem, ...]] = {}
+    except ValidationError as error:
+        found: dict[Step, tuple[FieldError, ...]] = {}
         for problem in error.problems:
             step = step_of(problem)
             if step is not None:
@@ -143,7 +141,7 @@ def lacking(parts: Parts, known: Known) -> dict[Step, tuple[Problem, ...]]:
     return {}
 
 
-def step_of(problem: Problem) -> Step | None:
+def step_of(problem: FieldError) -> Step | None:
     """The step in which a problem of the brief is mended; None for one of the letter as a whole."""
     first = str(problem.where).partition(".")[0].partition("[")[0]
     return next((step for step, keys in KEYS.items() if first in keys), None)

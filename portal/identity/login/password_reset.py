@@ -19,12 +19,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.identity import challenges, rate_limits
 from portal.identity.login.service import RESET
-from portal.identity.mfa.service import held
+from portal.identity.mfa.service import enrolled_factors
 from portal.identity.models import Challenge, Person, SignInSession
 from portal.identity.people import activity, emails, passwords
 from portal.identity.people.activity import EventKind
@@ -52,17 +52,17 @@ class ResetView:
     """Characters that the password needs at least: fewer where there is a second factor."""
 
 
-def ask_for_reset(act: Act, *, email: str) -> None:
+def ask_for_reset(act: Actor, *, email: str) -> None:
     """Have a link sent to *email*, if it is an account's. Runs its own transactions.
 
-    Raises `Invalid` for what is no address, `TooMany` after many requests. What it does, and how long
+    Raises `ValidationError` for what is no address, `TooMany` after many requests. What it does, and how long
     that takes, is the same for every address.
     """
     if problem := address_problem(email):
-        raise Invalid([Problem("email", problem)])
+        raise ValidationError([FieldError("email", problem)])
     db.run(rate_limits.enter, act, limits=rate_limits.limits("reset", act, account=address_key(email)))
 
-    def leave_a_job(session: Session, act: Act) -> None:
+    def leave_a_job(session: Session, act: Actor) -> None:
         asked = {"email": email.strip(), "address": act.address, "user_agent": act.user_agent}
         token = challenges.issue(session, act, kind=_ASKED, valid_for=_ASKED_FOR, data=asked)
         # The token is no secret here: it only names the row, from which the address is deleted in a day.
@@ -71,12 +71,12 @@ def ask_for_reset(act: Act, *, email: str) -> None:
     db.run(leave_a_job, act)
 
 
-def mail_link(act: Act, payload: Mapping[str, Any]) -> None:
+def mail_link(act: Actor, payload: Mapping[str, Any]) -> None:
     """The worker's part: find out whether there is an account, and write to it."""
     db.run(_mail_link, act, asked=payload["asked"])
 
 
-def _mail_link(session: Session, act: Act, *, asked: str) -> None:
+def _mail_link(session: Session, act: Actor, *, asked: str) -> None:
     found = challenges.look(session, act, kind=_ASKED, token=asked)
     if found is None:
         return  # done before, or too late
@@ -86,9 +86,12 @@ def _mail_link(session: Session, act: Act, *, asked: str) -> None:
     if person is None or person.disabled_at is not None or _had_enough(session, act, person.id):
         return
     act = replace(  # the worker writes it down as what it is: asked for by whoever came from there
-        act, person_id=person.id, roles=frozenset(), address=found.data["address"],
+        act,
+        person_id=person.id,
+        roles=frozenset(),
+        address=found.data["address"],
         user_agent=found.data["user_agent"],
-    )  # fmt: skip
+    )
     if person.password_hash is None:
         # A password would be a way in past the company's own sign-in, which it never had.
         challenges.issue(session, act, kind=RESET, valid_for=timedelta(), person_id=person.id)
@@ -99,12 +102,17 @@ def _mail_link(session: Session, act: Act, *, asked: str) -> None:
     activity.note(session, act, person.id, EventKind.reset_asked)
     log.append(session, act, "identity:reset:asked", "account", {})
     emails.tell(
-        session, act, person, "reset", secret={"path": f"/reset/{token}"},
-        expires_at=(act.at + VALID_FOR).isoformat(), **emails.place(act, person.language),
-    )  # fmt: skip
+        session,
+        act,
+        person,
+        "reset",
+        secret={"path": f"/reset/{token}"},
+        expires_at=(act.at + VALID_FOR).isoformat(),
+        **emails.place(act, person.language),
+    )
 
 
-def _had_enough(session: Session, act: Act, person_id: str) -> bool:
+def _had_enough(session: Session, act: Actor, person_id: str) -> bool:
     query = sa.select(sa.func.count()).select_from(Challenge)
     within = (Challenge.person_id == person_id, Challenge.created_at > act.at - timedelta(hours=1))
     return (session.scalar(query.where(Challenge.kind == RESET, *within)) or 0) >= MOST_MAILS
@@ -112,36 +120,36 @@ def _had_enough(session: Session, act: Act, person_id: str) -> bool:
 
 def _refusal() -> NotFound:
     return NotFound(
-        say("This link is not (or no longer) valid: it works once, for 30 minutes. Ask for a new one.")
+        msg("This link is not (or no longer) valid: it works once, for 30 minutes. Ask for a new one.")
     )
 
 
-def read_reset(session: Session, act: Act, *, token: str) -> ResetView:
+def read_reset(session: Session, act: Actor, *, token: str) -> ResetView:
     """Whose password the link sets. Changes nothing. Raises `NotFound` for a link that is worth nothing."""
     found = challenges.look(session, act, kind=RESET, token=token)
     person = session.get(Person, found.person_id) if found and found.person_id else None
     if person is None or person.disabled_at is not None:
         raise _refusal()
-    shortest = passwords.shortest(second_factor=held(session, person.id).has_second)
+    shortest = passwords.shortest(second_factor=enrolled_factors(session, person.id).has_second)
     return ResetView(person.id, person.email, person.name, shortest)
 
 
-def reset(act: Act, *, token: str, new: str) -> None:
+def reset(act: Actor, *, token: str, new: str) -> None:
     """Set another password by the link; every session of the person ends, and nobody is signed in.
 
-    Runs its own transactions. Raises `NotFound` for a link that is worth nothing (any more), `Invalid` for
+    Runs its own transactions. Raises `NotFound` for a link that is worth nothing (any more), `ValidationError` for
     a password that is not good enough; the link can then be used again.
     """
     view = db.read(read_reset, act, token=token)
-    second = db.read(lambda session, _act: held(session, view.person_id).has_second, act)
+    second = db.read(lambda session, _act: enrolled_factors(session, view.person_id).has_second, act)
     problem = passwords.problem(new, (view.email, view.name), second_factor=second)
     if problem is None and _is_the_present_one(act, view, new):
-        problem = say("The new password is the old one.")
+        problem = msg("The new password is the old one.")
     if problem is not None:
-        raise Invalid([Problem("new", problem)])
+        raise ValidationError([FieldError("new", problem)])
     new_hash = passwords.hashed(new)
 
-    def store(session: Session, act: Act) -> None:
+    def store(session: Session, act: Actor) -> None:
         challenges.take(session, act, kind=RESET, token=token, refusal=_refusal())
         person = db.lock(session, Person, view.person_id)
         if person.disabled_at is not None:
@@ -156,6 +164,6 @@ def reset(act: Act, *, token: str, new: str) -> None:
     db.run(store, act)
 
 
-def _is_the_present_one(act: Act, view: ResetView, new: str) -> bool:
+def _is_the_present_one(act: Actor, view: ResetView, new: str) -> bool:
     present = db.read(lambda s, _act: s.get_one(Person, view.person_id).password_hash, act)
     return passwords.matches(present, new)

@@ -18,19 +18,19 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind
-from portal.core.errors import Forbidden, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, Factor, FactorKind
+from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.identity import challenges, rate_limits
 from portal.identity.mfa import verification
-from portal.identity.mfa.service import held
+from portal.identity.mfa.service import enrolled_factors
 from portal.identity.mfa.verification import Answer, Purpose
 from portal.identity.models import Person, SignInSession
 from portal.identity.people import activity, emails, passwords
 from portal.identity.people.activity import EventKind
 from portal.identity.people.email_addresses import address_key
-from portal.identity.people.service import own
-from portal.identity.sessions import Entered, SessionView, load_session, open_session, renew, revoke
+from portal.identity.people.service import current_person
+from portal.identity.sessions import SessionGrant, SessionView, load_session, open_session, renew, revoke
 
 RESET: Final = "reset"
 """The kind of challenge whose link sets another password (`portal.identity.login.password_reset`)."""
@@ -52,10 +52,10 @@ class SecondStep:
 
 
 def _wrong() -> Forbidden:
-    return Forbidden(say("The e-mail address and the password do not belong together."))
+    return Forbidden(msg("The e-mail address and the password do not belong together."))
 
 
-def sign_in(act: Act, *, email: str, password: str) -> Entered | SecondStep:
+def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondStep:
     """A new session, or what is asked next, if address and password belong together. Own transactions.
 
     Raises `Forbidden` with one and the same sentence, after the same work, whether the account is
@@ -65,7 +65,7 @@ def sign_in(act: Act, *, email: str, password: str) -> Entered | SecondStep:
     limits = rate_limits.limits("sign-in", act, account=address_key(email))
     db.run(rate_limits.enter, act, limits=limits)
 
-    def find(session: Session, _act: Act) -> tuple[str | None, str | None]:
+    def find(session: Session, _act: Actor) -> tuple[str | None, str | None]:
         row = session.scalars(sa.select(Person).where(Person.email_key == address_key(email))).first()
         usable = row is not None and row.disabled_at is None
         return (row.id, row.password_hash) if usable and row is not None else (None, None)
@@ -75,28 +75,28 @@ def sign_in(act: Act, *, email: str, password: str) -> Entered | SecondStep:
         db.run(activity.failed, act, email=email)
         raise _wrong()
 
-    def enter(session: Session, act: Act, *, person_id: str) -> Entered | SecondStep:
+    def enter(session: Session, act: Actor, *, person_id: str) -> SessionGrant | SecondStep:
         rate_limits.succeeded(session, act, limits=limits)
         if session.scalar(sa.select(Person.password_hash).where(Person.id == person_id)) != password_hash:
             raise _wrong()
-        if held(session, person_id).has_second:
+        if enrolled_factors(session, person_id).has_second:
             return _ask_second(session, act, person_id)
         return open_session(session, act, person_id=person_id, factors=[Factor(FactorKind.password, act.at)])
 
     return db.run(enter, act, person_id=person_id)
 
 
-def _ask_second(session: Session, act: Act, person_id: str) -> SecondStep:
+def _ask_second(session: Session, act: Actor, person_id: str) -> SecondStep:
     token = challenges.issue(session, act, kind=_STEP, valid_for=_STEP_LASTS, person_id=person_id)
     return _second_step(session, person_id, token)
 
 
 def _second_step(session: Session, person_id: str, token: str) -> SecondStep:
-    has = held(session, person_id)
+    has = enrolled_factors(session, person_id)
     return SecondStep(token, bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
 
 
-def look_second_step(session: Session, act: Act, *, token: str) -> SecondStep | None:
+def look_second_step(session: Session, act: Actor, *, token: str) -> SecondStep | None:
     """What the second step of this token asks; None if it is over."""
     asked = challenges.look(session, act, kind=_STEP, token=token)
     return None if asked is None or asked.person_id is None else _second_step(session, asked.person_id, token)
@@ -104,36 +104,36 @@ def look_second_step(session: Session, act: Act, *, token: str) -> SecondStep | 
 
 def _too_late() -> Forbidden:
     return Forbidden(
-        say("This sign-in took too long, or was finished already. Begin with your password again.")
+        msg("This sign-in took too long, or was finished already. Begin with your password again.")
     )
 
 
-def _step_purpose(session: Session, act: Act, token: str) -> tuple[Purpose, datetime]:
+def _step_purpose(session: Session, act: Actor, token: str) -> tuple[Purpose, datetime]:
     asked = challenges.look(session, act, kind=_STEP, token=token)
     if asked is None:
         raise _too_late()
     return Purpose(verification.SECOND_STEP, asked.id, asked.person_id), asked.created_at
 
 
-def ask_second_passkey(session: Session, act: Act, *, token: str) -> str:
+def ask_second_passkey(session: Session, act: Actor, *, token: str) -> str:
     """What the browser is given for the second step, as JSON. Raises `Forbidden` if the step is over."""
     return verification.ask(session, act, purpose=_step_purpose(session, act, token)[0])
 
 
-def take_second_step(act: Act, *, token: str, answer: Answer) -> Entered:
+def take_second_step(act: Actor, *, token: str, answer: Answer) -> SessionGrant:
     """A new session with two factors, if *answer* is the person's. Runs its own transactions.
 
-    Raises `Invalid` for a wrong answer, `TooMany` after many, `Forbidden` if the step is over.
+    Raises `ValidationError` for a wrong answer, `TooMany` after many, `Forbidden` if the step is over.
     """
     purpose, password_at = db.read(lambda session, act: _step_purpose(session, act, token), act)
     try:
         factor = verification.check(act, answer, purpose=purpose, recovery=True)
-    except Invalid:
+    except ValidationError:
         assert purpose.person_id is not None
         db.run(activity.note, act, purpose.person_id, EventKind.second_failed)
         raise
 
-    def enter(session: Session, act: Act) -> Entered:
+    def enter(session: Session, act: Actor) -> SessionGrant:
         asked = challenges.take(session, act, kind=_STEP, token=token, refusal=_too_late())
         assert asked.person_id is not None
         both = [Factor(FactorKind.password, password_at), factor]
@@ -142,10 +142,10 @@ def take_second_step(act: Act, *, token: str, answer: Answer) -> Entered:
     return db.run(enter, act)
 
 
-def sign_in_with_passkey(act: Act, *, answer: str) -> Entered:
+def sign_in_with_passkey(act: Actor, *, answer: str) -> SessionGrant:
     """A new session of whoever holds the passkey; that is two factors by itself. Own transactions.
 
-    Raises `Invalid`.
+    Raises `ValidationError`.
     """
     person_id, factor = verification.check_passkey(act, answer, purpose=verification.SIGN_IN)
     return db.run(open_session, act, person_id=person_id, factors=[factor])
@@ -156,10 +156,10 @@ def strengthen_purpose(view_id: str, person_id: str) -> Purpose:
     return Purpose(verification.STRENGTHEN, view_id, person_id, view_id)
 
 
-def strengthen(act: Act, *, token: str, answer: Answer) -> Entered:
+def strengthen(act: Actor, *, token: str, answer: Answer) -> SessionGrant:
     """Give the second factor in a session that was begun without: it has another token then.
 
-    Runs its own transactions. Raises `Invalid`, `TooMany`, `NotFound` for an ended session.
+    Runs its own transactions. Raises `ValidationError`, `TooMany`, `NotFound` for an ended session.
     """
     view = db.read(_live, act, token=token)
     factor = verification.check(
@@ -168,20 +168,20 @@ def strengthen(act: Act, *, token: str, answer: Answer) -> Entered:
     return db.run(renew, act, token=token, factors=[factor])
 
 
-def _live(session: Session, act: Act, *, token: str) -> SessionView:
+def _live(session: Session, act: Actor, *, token: str) -> SessionView:
     view = load_session(session, token, act.at)
     if view is None:
         raise NotFound
     return view
 
 
-def check_own_password(token: str, password: str, act: Act) -> SessionView:
+def check_own_password(token: str, password: str, act: Actor) -> SessionView:
     """The live session with this token, if *password* is its person's. Runs its own transactions.
 
-    Raises `Invalid` for another password, `TooMany` after many attempts, `NotFound` for an ended session.
+    Raises `ValidationError` for another password, `TooMany` after many attempts, `NotFound` for an ended session.
     """
 
-    def find(session: Session, act: Act) -> tuple[SessionView, str | None]:
+    def find(session: Session, act: Actor) -> tuple[SessionView, str | None]:
         view = _live(session, act, token=token)
         return view, session.get_one(Person, view.person_id).password_hash
 
@@ -189,27 +189,27 @@ def check_own_password(token: str, password: str, act: Act) -> SessionView:
     limits = rate_limits.limits("step-up", act, session=view.id)
     db.run(rate_limits.enter, act, limits=limits)
     if not passwords.matches(password_hash, password):
-        raise Invalid([Problem("password", say("This is not your password."))])
+        raise ValidationError([FieldError("password", msg("This is not your password."))])
     db.run(rate_limits.succeeded, act, limits=limits)
     return view
 
 
-def change_password(act: Act, *, token: str, old: str, new: str) -> Entered:
+def change_password(act: Actor, *, token: str, old: str, new: str) -> SessionGrant:
     """Set another password and end all other sessions of the person; this one gets another token.
 
-    Runs its own transactions. Raises `Invalid` if the old one is wrong or the new one not good enough.
+    Runs its own transactions. Raises `ValidationError` if the old one is wrong or the new one not good enough.
     """
-    own(act)
+    current_person(act)
     view = check_own_password(token, old, act)
-    second = db.read(lambda session, _act: held(session, view.person_id).has_second, act)
+    second = db.read(lambda session, _act: enrolled_factors(session, view.person_id).has_second, act)
     problem = passwords.problem(new, (view.email, view.person_name), second_factor=second)
     if problem is None and new == old:
-        problem = say("The new password is the old one.")
+        problem = msg("The new password is the old one.")
     if problem is not None:
-        raise Invalid([Problem("new", problem)])
+        raise ValidationError([FieldError("new", problem)])
     new_hash = passwords.hashed(new)
 
-    def store(session: Session, act: Act) -> Entered:
+    def store(session: Session, act: Actor) -> SessionGrant:
         row = db.lock(session, Person, view.person_id)
         row.password_hash, row.password_short = new_hash, passwords.is_short(new)
         for kind in (_STEP, RESET):

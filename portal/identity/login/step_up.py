@@ -1,7 +1,7 @@
 """Step-up: a proof of identity for one act, on one thing, good for five minutes.
 
 An act that binds is not carried out because somebody signed in this morning. It takes a factor given
-for *this* permission and *this* digest (`portal.core.actor.Proof`): who finds a browser unlocked, or
+for *this* permission and *this* digest (`portal.core.actor.StepUpProof`): who finds a browser unlocked, or
 copies its cookie, cannot sign; and a proof given for one text is none for another. The proof is kept, so
 that a form refused for another reason does not ask again. After NIST SP 800-63B-4 §2.2.3
 (reauthentication) and OWASP ASVS 5.0 V7.5.
@@ -16,17 +16,17 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind, Proof
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, Factor, FactorKind, StepUpProof
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import FRESH, Permission
 from portal.identity.login.service import check_own_password
-from portal.identity.mfa.service import about_factors, held
+from portal.identity.mfa.service import about_factors, enrolled_factors
 from portal.identity.mfa.verification import Answer, Purpose, ask, check
 from portal.identity.models import SignInSession, StepUp
 from portal.identity.sessions import (
-    Entered,
+    SessionGrant,
     SessionView,
     alive_with,
     factors_json,
@@ -37,7 +37,7 @@ from portal.identity.sessions import (
 )
 
 
-def ways(session: Session, act: Act, *, token: str, permission: Permission) -> frozenset[FactorKind]:
+def ways(session: Session, act: Actor, *, token: str, permission: Permission) -> frozenset[FactorKind]:
     """With which factors the person of this session can give a proof for *permission* now.
 
     The password is enough where it is all there is, and again in a session that was begun with a second
@@ -46,7 +46,7 @@ def ways(session: Session, act: Act, *, token: str, permission: Permission) -> f
     view = load_session(session, token, act.at, touch=False)
     if view is None:
         return frozenset()
-    has, found = held(session, view.person_id), set[FactorKind]()
+    has, found = enrolled_factors(session, view.person_id), set[FactorKind]()
     if has.passkeys:
         found.add(FactorKind.passkey)
     if has.app_since is not None:
@@ -64,7 +64,7 @@ def purpose_of(view: SessionView, permission: Permission, about: str) -> Purpose
     return Purpose(permission.value, about, view.person_id, view.id)
 
 
-def ask_for_proof(session: Session, act: Act, *, token: str, permission: Permission, about: str) -> str:
+def ask_for_proof(session: Session, act: Actor, *, token: str, permission: Permission, about: str) -> str:
     """What the browser is given to prove one act with a passkey, as JSON. Raises `NotFound`, `Conflict`."""
     view = load_session(session, token, act.at, touch=False)
     if view is None:
@@ -72,29 +72,31 @@ def ask_for_proof(session: Session, act: Act, *, token: str, permission: Permiss
     return ask(session, act, purpose=purpose_of(view, permission, about))
 
 
-def _from_the_sign_in(session: Session, view: SessionView, act: Act, about: str) -> Proof | None:
+def _from_the_sign_in(session: Session, view: SessionView, act: Actor, about: str) -> StepUpProof | None:
     """The sign-in itself as the proof for setting up factors: where there is none yet, or they are lost.
 
     Who has just given the password, and has nothing else, or a recovery code, is not asked again.
     """
     if about != about_factors(view.person_id):
         return None
-    first = not held(session, view.person_id).has_second
+    first = not enrolled_factors(session, view.person_id).has_second
     fresh = [
         one for one in view.factors if act.at - one.at <= FRESH and (first or one.kind is FactorKind.recovery)
     ]
     return (
-        Proof(Permission.factor_change, about, min(one.at for one in fresh), tuple(fresh)) if fresh else None
+        StepUpProof(Permission.factor_change, about, min(one.at for one in fresh), tuple(fresh))
+        if fresh
+        else None
     )
 
 
 def standing_proof(
-    session: Session, act: Act, *, token: str, permission: Permission, about: str
-) -> Proof | None:
+    session: Session, act: Actor, *, token: str, permission: Permission, about: str
+) -> StepUpProof | None:
     """The proof that this session's person gave for just this act, while it is fresh; else None."""
     row = db.first(_given(session, permission.value, about, act.at - FRESH, *alive_with(token, act.at)))
     if row is not None:
-        return Proof(permission, about, row.at, factors_of(row.factors))
+        return StepUpProof(permission, about, row.at, factors_of(row.factors))
     if permission is not Permission.factor_change:
         return None
     view = load_session(session, token, act.at, touch=False)
@@ -110,30 +112,36 @@ def _given(
     return sa.select(StepUp).where(*whose, *what).order_by(StepUp.at.desc())
 
 
-def prove(token: str, permission: Permission, about: str, answer: Answer, act: Act) -> tuple[Proof, Entered]:
+def prove(
+    token: str, permission: Permission, about: str, answer: Answer, act: Actor
+) -> tuple[StepUpProof, SessionGrant]:
     """Check *answer* for one act on *about*: the proof, and the session with its new token.
 
-    Runs its own transactions. Raises `Invalid` for a wrong answer, `TooMany` after many.
+    Runs its own transactions. Raises `ValidationError` for a wrong answer, `TooMany` after many.
     """
     view, factor = _checked(token, permission, about, answer, act)
 
-    def note(session: Session, act: Act) -> tuple[Proof, Entered]:
+    def note(session: Session, act: Actor) -> tuple[StepUpProof, SessionGrant]:
         session.execute(sa.delete(StepUp).where(StepUp.at < act.at - 2 * FRESH))
         entered = renew(session, act, token=token)
         row = StepUp(
-            id=new_id(), session_id=view.id, permission=permission.value, about=about, at=act.at,
+            id=new_id(),
+            session_id=view.id,
+            permission=permission.value,
+            about=about,
+            at=act.at,
             factors=factors_json([factor]),
-        )  # fmt: skip
+        )
         session.add(row)
         session.flush()
         log.append(session, act, "identity:proof:given", row.id, {"for": permission.value, "about": about})
-        return Proof(permission, about, act.at, (factor,)), entered
+        return StepUpProof(permission, about, act.at, (factor,)), entered
 
     return db.run(note, act)
 
 
 def _checked(
-    token: str, permission: Permission, about: str, answer: Answer, act: Act
+    token: str, permission: Permission, about: str, answer: Answer, act: Actor
 ) -> tuple[SessionView, Factor]:
     """The session, and the factor given; passkey or code count before a password that a browser filled in."""
     view = db.read(lambda session, act: load_session(session, token, act.at), act)
@@ -144,11 +152,11 @@ def _checked(
         recovery = permission is Permission.factor_change
         return view, check(act, answer, purpose=purpose, recovery=recovery)
     if FactorKind.password not in db.read(ways, act, token=token, permission=permission):
-        raise Invalid(
+        raise ValidationError(
             [
-                Problem(
+                FieldError(
                     "password",
-                    say("Your password alone is not enough here. Give a code or use your passkey."),
+                    msg("Your password alone is not enough here. Give a code or use your passkey."),
                 )
             ]
         )

@@ -15,7 +15,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.encryption import first
 from portal.core.errors import NotFound
 from portal.identity.mfa import totp
@@ -41,12 +41,12 @@ def _secret(person_id: str) -> str:
     return base64.b32encode(hmac.digest(key, person_id.encode(), "sha256")[:_BYTES]).decode()
 
 
-def give_app(session: Session, act: Act, *, person_id: str) -> None:
+def give_app(session: Session, act: Actor, *, person_id: str) -> None:
     """Let the demonstration's authenticator be this person's."""
     keep_app(session, act, person_id=person_id, secret=_secret(person_id))
 
 
-def codes_of_now(session: Session, act: Act) -> tuple[Shown, ...]:
+def codes_of_now(session: Session, act: Actor) -> tuple[Shown, ...]:
     """The code of each person whose app is the demonstration's, in the order in which they were made.
 
     A code works once; so while that of now was used, the one that comes next is shown, which is good already.
@@ -66,7 +66,7 @@ def codes_of_now(session: Session, act: Act) -> tuple[Shown, ...]:
     return tuple(found)
 
 
-def issue_demo_code(session: Session, act: Act, *, person_id: str) -> str:
+def issue_demo_code(session: Session, act: Actor, *, person_id: str) -> str:
     """Return the current one-time code of a demo account, and make it usable again if it was used.
 
     Otherwise a visitor who switches users quickly would run out of codes after two sign-ins in 30 seconds.
@@ -94,6 +94,6 @@ def _matches_published(password_hash: str | None, published: str) -> bool:
     return passwords.matches(password_hash, published)
 
 
-def seconds_left(act: Act) -> int:
+def seconds_left(act: Actor) -> int:
     """How long the codes of now are shown yet, in seconds."""
     return totp.STEP - int(act.at.timestamp()) % totp.STEP

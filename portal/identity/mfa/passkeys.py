@@ -179,9 +179,12 @@ def made(at: Place, challenge: bytes, answer: str) -> Made:
     known = [one.value for one in AuthenticatorTransport]
     transports = tuple(one for one in said if one in known) if isinstance(said, list) else ()
     return Made(
-        _text(verified.credential_id), verified.credential_public_key, verified.sign_count,
-        transports, verified.credential_backed_up,
-    )  # fmt: skip
+        _text(verified.credential_id),
+        verified.credential_public_key,
+        verified.sign_count,
+        transports,
+        verified.credential_backed_up,
+    )
 
 
 # --- using one ------------------------------------------------------------------------------------------

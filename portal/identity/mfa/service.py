@@ -17,16 +17,16 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind, about_of, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, Factor, FactorKind, require_permission, step_up_binding
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity import challenges
 from portal.identity.mfa import passkeys, totp
 from portal.identity.models import Passkey, Person, RecoveryCode, SignInSession, Totp
-from portal.identity.people.service import own
-from portal.identity.sessions import Entered, renew, revoke
+from portal.identity.people.service import current_person
+from portal.identity.sessions import SessionGrant, renew, revoke
 from portal.notifications import mailer, outbox
 
 NEW_PASSKEY: Final = "passkey-new"
@@ -87,7 +87,7 @@ def here() -> passkeys.Place | None:
 
 def about_factors(person_id: str) -> str:
     """What the proof for a change of a person's factors is bound to."""
-    return about_of(person_id)
+    return step_up_binding(person_id)
 
 
 # --- what there is ------------------------------------------------------------------------------------
@@ -99,8 +99,8 @@ def live_passkeys(session: Session, person_id: str) -> list[Passkey]:
     return list(session.scalars(query.order_by(Passkey.id)))
 
 
-@db.once
-def held(session: Session, person_id: str) -> Factors:
+@db.cached_query
+def enrolled_factors(session: Session, person_id: str) -> Factors:
     """What the person has."""
     person, app = session.get_one(Person, person_id), session.get(Totp, person_id)
     left = session.scalar(
@@ -121,9 +121,9 @@ def held(session: Session, person_id: str) -> Factors:
     )
 
 
-def factors_held(session: Session, act: Act) -> Factors:
+def factors_held(session: Session, act: Actor) -> Factors:
     """What the acting person has."""
-    return held(session, own(act))
+    return enrolled_factors(session, current_person(act))
 
 
 def _descriptors(rows: Sequence[Passkey]) -> list[passkeys.Descriptor]:
@@ -138,24 +138,28 @@ def descriptors(session: Session, person_id: str) -> list[passkeys.Descriptor]:
 # --- telling ------------------------------------------------------------------------------------------
 
 
-def tell(session: Session, act: Act, *, person_id: str, what: str, name: str = "", left: int = 0) -> None:
+def tell(session: Session, act: Actor, *, person_id: str, what: str, name: str = "", left: int = 0) -> None:
     """Write to the person what happened to their sign-in (``templates/mail/identity/factor.txt``)."""
     person = session.get_one(Person, person_id)
     outbox.add(
-        session, act, key=f"identity/factor/{new_id()}", to=person.email, language=person.language,
+        session,
+        act,
+        key=f"identity/factor/{new_id()}",
+        to=person.email,
+        language=person.language,
         template="identity/factor",
         context={"what": what, "name": name, "left": left, "reader": person.name, "at": act.at.isoformat()},
-    )  # fmt: skip
+    )
 
 
 # --- an authenticator app -----------------------------------------------------------------------------
 
 
-def offer(act: Act, *, recovery: bool) -> Offer:
+def offer(act: Actor, *, recovery: bool) -> Offer:
     """A new secret for an app, with recovery codes if wanted, for a page. Stores nothing."""
     secret = totp.new_secret()
     made = totp.new_recovery_codes() if recovery else ()
-    return _offer(own(act), secret, made)
+    return _offer(current_person(act), secret, made)
 
 
 def _offer(person_id: str, secret: str, recovery: tuple[str, ...]) -> Offer:
@@ -163,41 +167,41 @@ def _offer(person_id: str, secret: str, recovery: tuple[str, ...]) -> Offer:
     return Offer(secret, recovery, totp.sealed(mailer.current().secret_key, _OFFER, values).decode())
 
 
-def offered(act: Act, sealed: str) -> Offer | None:
+def offered(act: Actor, sealed: str) -> Offer | None:
     """What `offer` gave to this person, at most half an hour ago; None for anything else."""
     found = totp.unsealed(mailer.current().secret_key, _OFFER, sealed.encode(), valid_for=SET_UP)
-    if found is None or found["person"] != own(act):
+    if found is None or found["person"] != current_person(act):
         return None
     recovery = found["recovery"]
     assert isinstance(recovery, list)
     return Offer(str(found["secret"]), tuple(map(str, recovery)), sealed)
 
 
-def app_address(act: Act, offer: Offer, account: str) -> str:
+def app_address(act: Actor, offer: Offer, account: str) -> str:
     """What the square on the page says to the app."""
-    own(act)
+    current_person(act)
     return totp.address(offer.secret, account, "Rensho")
 
 
-def _may_change(act: Act) -> str:
+def _may_change(act: Actor) -> str:
     """The acting person, proven for just this. Raises `ProofNeeded`."""
-    person_id = own(act)
-    require(act, Permission.factor_change, about=about_factors(person_id))
+    person_id = current_person(act)
+    require_permission(act, Permission.factor_change, about=about_factors(person_id))
     return person_id
 
 
-def set_up_app(session: Session, act: Act, *, token: str, offer: Offer, code: str) -> Entered:
+def set_up_app(session: Session, act: Actor, *, token: str, offer: Offer, code: str) -> SessionGrant:
     """Keep the offered secret, if *code* is one of it; an earlier app is replaced.
 
     The session (of *token*) has the new factor from then on, and another token.
 
-    Raises `Invalid` where the code is not that of now, `ProofNeeded`.
+    Raises `ValidationError` where the code is not that of now, `ProofNeeded`.
     """
     person_id = _may_change(act)
     step = totp.accepted_step(offer.secret, code, act.at, 0)
     if step is None:
-        raise Invalid(
-            [Problem("new_code", say("This is not the code of now. Is the time of your phone right?"))]
+        raise ValidationError(
+            [FieldError("new_code", msg("This is not the code of now. Is the time of your phone right?"))]
         )
     keep_app(session, act, person_id=person_id, secret=offer.secret, step=step)
     keep_recovery_codes(session, act, person_id=person_id, recovery=offer.recovery)
@@ -206,7 +210,7 @@ def set_up_app(session: Session, act: Act, *, token: str, offer: Offer, code: st
     return renew(session, act, token=token, factors=[Factor(FactorKind.totp, act.at)])
 
 
-def keep_app(session: Session, act: Act, *, person_id: str, secret: str, step: int = 0) -> None:
+def keep_app(session: Session, act: Actor, *, person_id: str, secret: str, step: int = 0) -> None:
     """Let an app with *secret* be the person's. No page's use case: the caller has checked a code of it."""
     row = session.get(Totp, person_id, with_for_update=True) or Totp(person_id=person_id)
     row.secret = totp.sealed(mailer.current().secret_key, _TOTP, {"secret": secret})
@@ -221,7 +225,7 @@ def secret_of(row: Totp) -> str | None:
     return None if found is None else str(found["secret"])
 
 
-def remove_app(session: Session, act: Act, *, session_id: str, needed: bool) -> None:
+def remove_app(session: Session, act: Actor, *, session_id: str, needed: bool) -> None:
     """Take the authenticator app away. *needed*: whether the person has to keep a second factor.
 
     Raises `Conflict` where that or a short password needs it, `NotFound`, `ProofNeeded`.
@@ -231,7 +235,7 @@ def remove_app(session: Session, act: Act, *, session_id: str, needed: bool) -> 
     row = session.get(Totp, person_id)
     if row is None:
         raise NotFound
-    _not_the_last(held(session, person_id), needed=needed)
+    _not_the_last(enrolled_factors(session, person_id), needed=needed)
     session.delete(row)
     _removed(session, act, person_id, session_id, kind="totp", subject=new_id())
     tell(session, act, person_id=person_id, what="app_removed")
@@ -243,21 +247,23 @@ def _not_the_last(now: Factors, *, needed: bool) -> None:
         return
     if needed:
         raise Conflict(
-            say(
+            msg(
                 "Your role, or the association, needs you to have a second factor. "
                 "Add another passkey or an authenticator app before you remove this."
             )
         )
     if now.password_short:
         raise Conflict(
-            say("Your password is too short to be used alone. Choose a longer one before you remove this.")
+            msg("Your password is too short to be used alone. Choose a longer one before you remove this.")
         )
 
 
-def _removed(session: Session, act: Act, person_id: str, session_id: str, *, kind: str, subject: str) -> None:
+def _removed(
+    session: Session, act: Actor, person_id: str, session_id: str, *, kind: str, subject: str
+) -> None:
     """What follows a removal: other browsers are signed out; recovery codes go with the last factor."""
     session.flush()
-    if not held(session, person_id).has_second:
+    if not enrolled_factors(session, person_id).has_second:
         session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
     revoke(session, act, SignInSession.person_id == person_id, SignInSession.id != session_id)
     log.append(session, act, "identity:factor:removed", subject, {"kind": kind})
@@ -266,7 +272,7 @@ def _removed(session: Session, act: Act, person_id: str, session_id: str, *, kin
 # --- recovery codes -----------------------------------------------------------------------------------
 
 
-def keep_recovery_codes(session: Session, act: Act, *, person_id: str, recovery: Sequence[str]) -> None:
+def keep_recovery_codes(session: Session, act: Actor, *, person_id: str, recovery: Sequence[str]) -> None:
     """Keep the hashes of new codes; those made before are worth nothing. None given: they stay."""
     if not recovery:
         return
@@ -277,11 +283,11 @@ def keep_recovery_codes(session: Session, act: Act, *, person_id: str, recovery:
     log.append(session, act, "identity:recovery:made", new_id(), {"count": len(hashes)})
 
 
-def renew_recovery_codes(session: Session, act: Act) -> Offer:
+def renew_recovery_codes(session: Session, act: Actor) -> Offer:
     """Ten new recovery codes, shown this once; the old ones end. Raises `ProofNeeded`, `Conflict`."""
     person_id = _may_change(act)
-    if not held(session, person_id).has_second:
-        raise Conflict(say("Recovery codes are for when a second factor is lost. Set one up first."))
+    if not enrolled_factors(session, person_id).has_second:
+        raise Conflict(msg("Recovery codes are for when a second factor is lost. Set one up first."))
     made = totp.new_recovery_codes()
     keep_recovery_codes(session, act, person_id=person_id, recovery=made)
     tell(session, act, person_id=person_id, what="codes_made")
@@ -296,51 +302,59 @@ def passkey_name_problem(name: str) -> bool:
     return not 0 < len(name.strip()) <= 100
 
 
-def ask_for_new_passkey(session: Session, act: Act, *, session_id: str) -> str:
+def ask_for_new_passkey(session: Session, act: Actor, *, session_id: str) -> str:
     """What the browser is given to make a passkey, as JSON; the challenge is this session's for 5 minutes.
 
     Raises `Conflict` where passkeys are not possible, or there are too many.
     """
-    person_id, at = own(act), here()
+    person_id, at = current_person(act), here()
     person = session.get_one(Person, person_id)
     known = live_passkeys(session, person_id)
     if at is None:
         raise Conflict(no_passkeys_here())
     if len(known) >= MOST_PASSKEYS:
         raise Conflict(
-            say("There can be %(n)s passkeys. Remove one that you no longer use.", n=MOST_PASSKEYS)
+            msg("There can be %(n)s passkeys. Remove one that you no longer use.", n=MOST_PASSKEYS)
         )
     every = sa.select(Passkey.user_handle).where(Passkey.person_id == person_id).limit(1)
     handle = session.scalar(every) or passkeys.new_handle()
     challenge = passkeys.new_challenge(NEW_PASSKEY, person_id)
     challenges.issue(
-        session, act, kind=NEW_PASSKEY, valid_for=CEREMONY, person_id=person_id, session_id=session_id,
-        data={"handle": handle}, token=passkeys.challenge_text(challenge),
-    )  # fmt: skip
+        session,
+        act,
+        kind=NEW_PASSKEY,
+        valid_for=CEREMONY,
+        person_id=person_id,
+        session_id=session_id,
+        data={"handle": handle},
+        token=passkeys.challenge_text(challenge),
+    )
     return passkeys.options_for_making(
         at, challenge, handle=handle, account=person.email, name=person.name, known=_descriptors(known)
     )
 
 
-def no_passkeys_here() -> Sentence:
+def no_passkeys_here() -> LazyMessage:
     """Why an installation has no passkeys."""
-    return say(
+    return msg(
         "Passkeys work only where the portal has a name of its own and is reached over HTTPS, or on "
         "localhost; not at an address in numbers. Use an authenticator app."
     )
 
 
 def add_passkey(
-    session: Session, act: Act, *, token: str, answer: str, name: str, recovery: Sequence[str] = ()
-) -> Entered:
+    session: Session, act: Actor, *, token: str, answer: str, name: str, recovery: Sequence[str] = ()
+) -> SessionGrant:
     """Keep the passkey that the browser has just made, and *recovery* codes that were shown with it.
 
     The session (of *token*) has the new factor from then on, and another token.
 
-    Raises `Invalid` where the answer is none to a challenge of this session, `ProofNeeded`.
+    Raises `ValidationError` where the answer is none to a challenge of this session, `ProofNeeded`.
     """
     person_id, at = _may_change(act), here()
-    refusal = Invalid([Problem("new_passkey", say("The passkey was not accepted. Try once more."))])
+    refusal = ValidationError(
+        [FieldError("new_passkey", msg("The passkey was not accepted. Try once more."))]
+    )
     if at is None:
         raise Conflict(no_passkeys_here())
     try:
@@ -357,12 +371,19 @@ def add_passkey(
     if asked.person_id != person_id or asked.session_id != entered.session_id:
         raise refusal
     if session.scalar(sa.select(Passkey.id).where(Passkey.credential_id == made.credential_id)):
-        raise Invalid([Problem("new_passkey", say("This passkey is in use already."))])
+        raise ValidationError([FieldError("new_passkey", msg("This passkey is in use already."))])
     row = Passkey(
-        id=new_id(), person_id=person_id, user_handle=asked.data["handle"], credential_id=made.credential_id,
-        public_key=made.public_key, sign_count=made.sign_count, name=name,
-        transports=list(made.transports), backed_up=made.backed_up, created_at=act.at,
-    )  # fmt: skip
+        id=new_id(),
+        person_id=person_id,
+        user_handle=asked.data["handle"],
+        credential_id=made.credential_id,
+        public_key=made.public_key,
+        sign_count=made.sign_count,
+        name=name,
+        transports=list(made.transports),
+        backed_up=made.backed_up,
+        created_at=act.at,
+    )
     session.add(row)
     session.flush()
     keep_recovery_codes(session, act, person_id=person_id, recovery=recovery)
@@ -378,16 +399,16 @@ def _own_passkey(session: Session, person_id: str, passkey_id: str) -> Passkey:
     return row
 
 
-def rename_passkey(session: Session, act: Act, *, passkey_id: str, name: str) -> None:
-    """Give a passkey another name; that lets nobody in: no proof is asked. Raises `Invalid`, `NotFound`."""
-    row = _own_passkey(session, own(act), passkey_id)
+def rename_passkey(session: Session, act: Actor, *, passkey_id: str, name: str) -> None:
+    """Give a passkey another name; that lets nobody in: no proof is asked. Raises `ValidationError`, `NotFound`."""
+    row = _own_passkey(session, current_person(act), passkey_id)
     if passkey_name_problem(name):
-        raise Invalid([Problem("name", say("Give a name of at most %(n)s characters.", n=100))])
+        raise ValidationError([FieldError("name", msg("Give a name of at most %(n)s characters.", n=100))])
     row.name = name.strip()
     log.append(session, act, "identity:factor:renamed", row.id, {"kind": "passkey"})
 
 
-def remove_passkey(session: Session, act: Act, *, passkey_id: str, session_id: str, needed: bool) -> None:
+def remove_passkey(session: Session, act: Actor, *, passkey_id: str, session_id: str, needed: bool) -> None:
     """Accept a passkey no more. *needed*: whether the person has to keep a second factor.
 
     Raises `Conflict` where that or a short password needs it, `NotFound`, `ProofNeeded`.
@@ -395,7 +416,7 @@ def remove_passkey(session: Session, act: Act, *, passkey_id: str, session_id: s
     person_id = _may_change(act)
     db.lock(session, Person, person_id)
     row = _own_passkey(session, person_id, passkey_id)
-    _not_the_last(held(session, person_id), needed=needed)
+    _not_the_last(enrolled_factors(session, person_id), needed=needed)
     row.revoked_at = act.at
     _removed(session, act, person_id, session_id, kind="passkey", subject=row.id)
     tell(session, act, person_id=person_id, what="passkey_removed", name=row.name)

@@ -14,9 +14,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind
-from portal.core.errors import Conflict, Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, Factor, FactorKind
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.identity import challenges, rate_limits
 from portal.identity.mfa import passkeys, totp
@@ -59,7 +59,7 @@ SECOND_STEP: Final = "second-step"
 STRENGTHEN: Final = "strengthen"
 
 
-def _comes_from_where_they_did(session: Session, act: Act, person_id: str) -> bool:
+def _comes_from_where_they_did(session: Session, act: Actor, person_id: str) -> bool:
     """Whether the person has signed in from this corner before; strangers are counted by account too."""
     corner = rate_limits.network(act.address)
     addresses = session.scalars(
@@ -68,10 +68,10 @@ def _comes_from_where_they_did(session: Session, act: Act, person_id: str) -> bo
     return any(rate_limits.network(one) == corner for one in addresses)
 
 
-def check(act: Act, answer: Answer, *, purpose: Purpose, recovery: bool = False) -> Factor:
+def check(act: Actor, answer: Answer, *, purpose: Purpose, recovery: bool = False) -> Factor:
     """The factor that *answer* (a passkey or a code) is, for a person who is known. Own transactions.
 
-    *recovery*: whether a recovery code is taken too. Raises `Invalid`, `TooMany`.
+    *recovery*: whether a recovery code is taken too. Raises `ValidationError`, `TooMany`.
     """
     if answer.passkey:
         return check_passkey(act, answer.passkey, purpose=purpose)[1]
@@ -87,18 +87,18 @@ def check(act: Act, answer: Answer, *, purpose: Purpose, recovery: bool = False)
     return factor
 
 
-def _wrong_code() -> Invalid:
-    return Invalid(
+def _wrong_code() -> ValidationError:
+    return ValidationError(
         [
-            Problem(
+            FieldError(
                 "code",
-                say("This code is not right, or was used before. Wait until the app shows the next one."),
+                msg("This code is not right, or was used before. Wait until the app shows the next one."),
             )
         ]
     )
 
 
-def _use_code(session: Session, act: Act, *, person_id: str, code: str) -> Factor:
+def _use_code(session: Session, act: Actor, *, person_id: str, code: str) -> Factor:
     row = session.scalars(
         sa.select(Totp)
         .where(Totp.person_id == person_id)
@@ -116,7 +116,7 @@ def _use_code(session: Session, act: Act, *, person_id: str, code: str) -> Facto
     return Factor(FactorKind.totp, act.at)
 
 
-def _use_recovery_code(session: Session, act: Act, *, person_id: str, code: str) -> Factor:
+def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: str) -> Factor:
     # In one statement: two browsers that give it at once cannot both have it.
     found = session.scalars(
         sa.update(RecoveryCode)
@@ -130,7 +130,7 @@ def _use_recovery_code(session: Session, act: Act, *, person_id: str, code: str)
     ).first()
     if found is None:
         raise _wrong_code()
-    left = mfa.held(session, person_id).recovery_left
+    left = mfa.enrolled_factors(session, person_id).recovery_left
     log.append(session, act, "identity:recovery:used", new_id(), {"left": left})
     mfa.tell(session, act, person_id=person_id, what="code_used", left=left)
     return Factor(FactorKind.recovery, act.at)
@@ -139,7 +139,7 @@ def _use_recovery_code(session: Session, act: Act, *, person_id: str, code: str)
 # --- passkeys -----------------------------------------------------------------------------------------
 
 
-def ask(session: Session, act: Act, *, purpose: Purpose) -> str:
+def ask(session: Session, act: Actor, *, purpose: Purpose) -> str:
     """What the browser is given to use a passkey, as JSON. Its challenge is for this purpose, for 5 minutes.
 
     Raises `Conflict` where passkeys are not possible.
@@ -149,28 +149,37 @@ def ask(session: Session, act: Act, *, purpose: Purpose) -> str:
         raise Conflict(mfa.no_passkeys_here())
     challenge = passkeys.new_challenge(purpose.name, purpose.about)
     challenges.issue(
-        session, act, kind=PASSKEY, valid_for=mfa.CEREMONY, person_id=purpose.person_id,
-        session_id=purpose.session_id, token=passkeys.challenge_text(challenge),
-    )  # fmt: skip
+        session,
+        act,
+        kind=PASSKEY,
+        valid_for=mfa.CEREMONY,
+        person_id=purpose.person_id,
+        session_id=purpose.session_id,
+        token=passkeys.challenge_text(challenge),
+    )
     known = mfa.descriptors(session, purpose.person_id) if purpose.person_id else []
     return passkeys.options_for_using(at, challenge, known)
 
 
-def count_ask(act: Act) -> None:
+def count_ask(act: Actor) -> None:
     """Count that somebody asked for a challenge; each is a row. Own transaction. Raises `TooMany`."""
     db.run(rate_limits.enter, act, limits=rate_limits.limits("passkey", act))
 
 
 def _refuse() -> NoReturn:
-    raise Invalid(
-        [Problem("passkey", say("The passkey was not accepted. Try once more, or prove it in another way."))]
+    raise ValidationError(
+        [
+            FieldError(
+                "passkey", msg("The passkey was not accepted. Try once more, or prove it in another way.")
+            )
+        ]
     )
 
 
-def check_passkey(act: Act, answer: str, *, purpose: Purpose) -> tuple[str, Factor]:
+def check_passkey(act: Actor, answer: str, *, purpose: Purpose) -> tuple[str, Factor]:
     """Whose passkey gave *answer* for just this purpose, and the factor. Runs its own transactions.
 
-    The challenge is used up first, whatever comes of it. Raises `Invalid`.
+    The challenge is used up first, whatever comes of it. Raises `ValidationError`.
     """
     try:
         claim = passkeys.claim(answer)
@@ -195,7 +204,7 @@ def check_passkey(act: Act, answer: str, *, purpose: Purpose) -> tuple[str, Fact
     return found
 
 
-def _take(session: Session, act: Act, *, challenge: bytes) -> challenges.Asked | None:
+def _take(session: Session, act: Actor, *, challenge: bytes) -> challenges.Asked | None:
     try:
         return challenges.take(
             session, act, kind=PASSKEY, token=passkeys.challenge_text(challenge), refusal=_none_such()
@@ -205,11 +214,11 @@ def _take(session: Session, act: Act, *, challenge: bytes) -> challenges.Asked |
 
 
 def _none_such() -> Conflict:
-    return Conflict(say("The passkey was not accepted. Try once more, or prove it in another way."))
+    return Conflict(msg("The passkey was not accepted. Try once more, or prove it in another way."))
 
 
 def _use_passkey(
-    session: Session, act: Act, *, claim: passkeys.Claim, answer: str, person_id: str | None
+    session: Session, act: Actor, *, claim: passkeys.Claim, answer: str, person_id: str | None
 ) -> tuple[str, Factor]:
     query = sa.select(Passkey).where(
         Passkey.credential_id == claim.credential_id, Passkey.revoked_at.is_(None)
@@ -229,7 +238,7 @@ def _use_passkey(
     return row.person_id, Factor(FactorKind.passkey, act.at, {"name": row.name})
 
 
-def _warn(session: Session, act: Act, *, credential_id: str) -> None:
+def _warn(session: Session, act: Actor, *, credential_id: str) -> None:
     """Tell the person that there may be a copy of the passkey."""
     row = session.scalars(sa.select(Passkey).where(Passkey.credential_id == credential_id)).one()
     log.append(session, act, "identity:passkey:doubted", row.id, {})

@@ -17,13 +17,13 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.core.i18n.messages import Sentence
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage
 from portal.core.ids import new_id
 from portal.identity import rate_limits
 from portal.identity.models import AccountEvent, Person
 from portal.identity.people.email_addresses import address_key
-from portal.identity.people.service import own
+from portal.identity.people.service import current_person
 from portal.identity.people.user_agents import device, device_key
 
 FAMILIAR: Final = timedelta(days=90)
@@ -61,7 +61,7 @@ class EventView:
     at: datetime
     by_other: bool
     address: str | None
-    device: Sentence | None
+    device: LazyMessage | None
 
 
 def subject_of(email: str) -> str:
@@ -69,33 +69,44 @@ def subject_of(email: str) -> str:
     return sha256(b"rensho/tried/1\n" + address_key(email).encode()).hexdigest()
 
 
-def note(session: Session, act: Act, person_id: str, kind: EventKind) -> None:
+def note(session: Session, act: Actor, person_id: str, kind: EventKind) -> None:
     """Write down what *act* did with an account. Where from is kept only if it was the person's own act."""
     by_other = act.person_id not in {None, person_id} or "system" in act.roles
     session.add(
         AccountEvent(
-            id=new_id(), person_id=person_id, subject=None, kind=kind.value, at=act.at, by_other=by_other,
+            id=new_id(),
+            person_id=person_id,
+            subject=None,
+            kind=kind.value,
+            at=act.at,
+            by_other=by_other,
             address=None if by_other else act.address,
             user_agent=None if by_other else act.user_agent and act.user_agent[:300],
         )
-    )  # fmt: skip
+    )
     session.flush()
 
 
-def failed(session: Session, act: Act, *, email: str) -> None:
+def failed(session: Session, act: Actor, *, email: str) -> None:
     """Write down that somebody failed to sign in with this address, which need not have an account."""
     session.add(
         AccountEvent(
-            id=new_id(), person_id=None, subject=subject_of(email), kind=EventKind.failed.value, at=act.at,
-            by_other=False, address=act.address, user_agent=act.user_agent and act.user_agent[:300],
+            id=new_id(),
+            person_id=None,
+            subject=subject_of(email),
+            kind=EventKind.failed.value,
+            at=act.at,
+            by_other=False,
+            address=act.address,
+            user_agent=act.user_agent and act.user_agent[:300],
         )
-    )  # fmt: skip
+    )
     session.flush()
 
 
-def account_events(session: Session, act: Act) -> tuple[EventView, ...]:
+def account_events(session: Session, act: Actor) -> tuple[EventView, ...]:
     """What happened with one's own account, as far as it is kept, the newest first; at most `SHOWN`."""
-    person = session.get_one(Person, own(act))
+    person = session.get_one(Person, current_person(act))
     rows = session.scalars(
         sa.select(AccountEvent)
         .where(sa.or_(AccountEvent.person_id == person.id, AccountEvent.subject == subject_of(person.email)))
@@ -104,11 +115,14 @@ def account_events(session: Session, act: Act) -> tuple[EventView, ...]:
     )
     return tuple(
         EventView(
-            EventKind(row.kind), row.at, row.by_other, row.address,
+            EventKind(row.kind),
+            row.at,
+            row.by_other,
+            row.address,
             None if row.by_other else device(row.user_agent),
         )
         for row in rows
-    )  # fmt: skip
+    )
 
 
 def taken_back_since(
@@ -121,7 +135,7 @@ def taken_back_since(
     )
 
 
-def _sign_ins(session: Session, act: Act, person_id: str) -> list[tuple[str, str]]:
+def _sign_ins(session: Session, act: Actor, person_id: str) -> list[tuple[str, str]]:
     """Corner and browser of every sign-in that is still known."""
     rows = session.execute(
         sa.select(AccountEvent.address, AccountEvent.user_agent).where(
@@ -134,7 +148,7 @@ def _sign_ins(session: Session, act: Act, person_id: str) -> list[tuple[str, str
     return [(rate_limits.network(address), device_key(agent)) for address, agent in rows]
 
 
-def is_new_place(session: Session, act: Act, person_id: str) -> bool:
+def is_new_place(session: Session, act: Actor, person_id: str) -> bool:
     """Whether nobody has signed in as this person from this corner or with this kind of browser before.
 
     The very first sign-in is new nowhere. Asked before the sign-in itself is noted.
@@ -145,7 +159,7 @@ def is_new_place(session: Session, act: Act, person_id: str) -> bool:
     return bool(before) and (here not in corners or device_key(act.user_agent) not in browsers)
 
 
-def sweep(session: Session, act: Act, *, kept: timedelta) -> int:
+def sweep(session: Session, act: Actor, *, kept: timedelta) -> int:
     """Forget what is older than it is *kept*; how many events of accounts. Called once an hour."""
     addresses = sa.select(Person.email)
     known = {subject_of(email) for email in session.scalars(addresses)}

@@ -6,7 +6,7 @@ import unicodedata
 
 from email_validator import EmailNotValidError, validate_email
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 def address_key(text: str) -> str:
@@ -18,13 +18,13 @@ def address_key(text: str) -> str:
     return unicodedata.normalize("NFKC", folded).strip()
 
 
-def address_problem(text: str) -> Sentence | None:
+def address_problem(text: str) -> LazyMessage | None:
     """What is wrong with an address as typed, or None. Nothing is looked up."""
     try:
         validate_email(text.strip(), check_deliverability=False)
     except EmailNotValidError:
-        return say("“%(address)s” is not an e-mail address like name@company.example.", address=text.strip())
-    return None if len(text.strip()) <= 320 else say("This e-mail address is too long.")
+        return msg("“%(address)s” is not an e-mail address like name@company.example.", address=text.strip())
+    return None if len(text.strip()) <= 320 else msg("This e-mail address is too long.")
 
 
 def domain_key(text: str) -> str | None:

@@ -10,7 +10,7 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.identity.models import Person
 from portal.identity.people.user_agents import device
@@ -19,7 +19,7 @@ from portal.notifications import outbox
 
 def tell(
     session: Session,
-    act: Act,
+    act: Actor,
     person: Person,
     template: str,
     *,
@@ -29,22 +29,27 @@ def tell(
 ) -> None:
     """Queue ``identity/<template>`` for *person*; *to* is another address than that of the account."""
     outbox.add(
-        session, act, key=f"identity:{template}:{new_id()}", to=to or person.email, language=person.language,
-        template=f"identity/{template}", secret=secret,
+        session,
+        act,
+        key=f"identity:{template}:{new_id()}",
+        to=to or person.email,
+        language=person.language,
+        template=f"identity/{template}",
+        secret=secret,
         context={"name": person.name, "at": act.at.isoformat(), **context},
-    )  # fmt: skip
+    )
 
 
-def place(act: Act, language: str) -> dict[str, Any]:
+def place(act: Actor, language: str) -> dict[str, Any]:
     """Where an act came from, for a mail: the browser in words, and the network address."""
     return {"device": device(act.user_agent).render(language), "address": act.address or "–"}
 
 
-def new_place(session: Session, act: Act, person: Person) -> None:
+def new_place(session: Session, act: Actor, person: Person) -> None:
     """Somebody signed in as *person* from where, or with what, nobody did before."""
     tell(session, act, person, "signed_in", **place(act, person.language))
 
 
-def password_changed(session: Session, act: Act, person: Person, *, by_reset: bool) -> None:
+def password_changed(session: Session, act: Actor, person: Person, *, by_reset: bool) -> None:
     """The password is another one now."""
     tell(session, act, person, "password_changed", by_reset=by_reset, **place(act, person.language))

@@ -16,7 +16,7 @@ from typing import Final
 from argon2 import PasswordHasher
 from argon2.exceptions import InvalidHashError, VerificationError
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 SHORTEST: Final = 15
 """Characters of a password that is the only factor."""
@@ -59,21 +59,21 @@ def is_short(password: str) -> bool:
     return len(normalised(password)) < SHORTEST
 
 
-def problem(password: str, context: Iterable[str] = (), *, second_factor: bool = False) -> Sentence | None:
+def problem(password: str, context: Iterable[str] = (), *, second_factor: bool = False) -> LazyMessage | None:
     """Why *password* is not good enough, or None. *context* are the person's own words (name, address)."""
     text, least = normalised(password), shortest(second_factor=second_factor)
     if len(text) < least:
-        return say(
+        return msg(
             "A password has at least %(n)s characters. "
             "A short sentence that only you would say is a good one.",
             n=least,
         )
     if len(text) > LONGEST:
-        return say("A password has at most %(n)s characters.", n=LONGEST)
+        return msg("A password has at most %(n)s characters.", n=LONGEST)
     if len(set(text.casefold())) < 5 or _is_run(text):
-        return say("This password is a row of the same or neighbouring characters. Take another.")
+        return msg("This password is a row of the same or neighbouring characters. Take another.")
     if text.casefold() in taken() or not _is_more_than(text, context):
-        return say("This password is made of words that are tried first. Add something only you would say.")
+        return msg("This password is made of words that are tried first. Add something only you would say.")
     return None
 
 

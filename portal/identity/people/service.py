@@ -12,10 +12,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core import normalization
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Forbidden, Invalid, Problem
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, Forbidden, ValidationError
 from portal.core.i18n.dates import CALENDARS, zones
-from portal.core.i18n.messages import LANGUAGES, Sentence, say
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.identity.models import Person
 from portal.identity.people import passwords
@@ -45,9 +45,15 @@ class PersonView:
 
 def _person_view(row: Person) -> PersonView:
     return PersonView(
-        row.id, row.email, row.name, row.language, row.password_hash is not None, row.disabled_at is not None,
-        row.calendar, row.timezone,
-    )  # fmt: skip
+        row.id,
+        row.email,
+        row.name,
+        row.language,
+        row.password_hash is not None,
+        row.disabled_at is not None,
+        row.calendar,
+        row.timezone,
+    )
 
 
 @db.prepared
@@ -98,22 +104,22 @@ def find_people(
     return dict(session.execute(query).tuples().all())
 
 
-def name_problem(name: str) -> Sentence | None:
+def name_problem(name: str) -> LazyMessage | None:
     """What is wrong with a person's name as typed, or None."""
     if not name.strip():
-        return say("Give a name.")
-    return say("At most %(n)s characters.", n=200) if len(name.strip()) > 200 else None
+        return msg("Give a name.")
+    return msg("At most %(n)s characters.", n=200) if len(name.strip()) > 200 else None
 
 
 def create_person(
-    session: Session, act: Act, *, email: str, name: str, language: str, password: str | None = None
+    session: Session, act: Actor, *, email: str, name: str, language: str, password: str | None = None
 ) -> PersonView:
     """Make an account. Not a page's use case: reached by an accepted invitation or the command line.
 
-    Raises `Invalid` for a bad address, name or password, `Conflict` where the address has an account.
+    Raises `ValidationError` for a bad address, name or password, `Conflict` where the address has an account.
     """
     problems = [
-        Problem(where, sentence)
+        FieldError(where, sentence)
         for where, sentence in (
             ("email", address_problem(email)),
             ("name", name_problem(name)),
@@ -122,22 +128,26 @@ def create_person(
         if sentence is not None
     ]
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     if find_person(session, email) is not None:
-        raise Conflict(say("There is an account with this address already. Sign in with it."))
+        raise Conflict(msg("There is an account with this address already. Sign in with it."))
     row = Person(
-        id=new_id(), email=email.strip(), email_key=address_key(email), name=name.strip(),
+        id=new_id(),
+        email=email.strip(),
+        email_key=address_key(email),
+        name=name.strip(),
         language=language if language in LANGUAGES else LANGUAGES[0],
-        password_hash=None if password is None else passwords.hashed(password), created_at=act.at,
+        password_hash=None if password is None else passwords.hashed(password),
+        created_at=act.at,
         search_key=search_key(name, email),
-    )  # fmt: skip
+    )
     session.add(row)
     session.flush()
     log.append(session, replace(act, person_id=row.id), "identity:account:made", "account", {})
     return _person_view(row)
 
 
-def own(act: Act) -> str:
+def current_person(act: Actor) -> str:
     """The acting person. One's account needs no seat: who has none yet, or no more, uses it too."""
     if act.person_id is None:
         raise Forbidden
@@ -145,21 +155,21 @@ def own(act: Act) -> str:
 
 
 def edit_account(
-    session: Session, act: Act, *, name: str, language: str, preferences: Mapping[str, str] | None = None
+    session: Session, act: Actor, *, name: str, language: str, preferences: Mapping[str, str] | None = None
 ) -> PersonView:
     """Change one's own name, language and *preferences*: see `PREFERENCES`. None leaves those as they are.
 
     What was signed keeps the name it was signed with. A role that binds rests until the association has
-    verified the new name (`portal.members.seats.service`). Raises `Invalid` for a preference that is none.
+    verified the new name (`portal.members.seats.service`). Raises `ValidationError` for a preference that is none.
     """
-    own(act)
+    current_person(act)
     if problem := name_problem(name):
-        raise Invalid([Problem("name", problem)])
+        raise ValidationError([FieldError("name", problem)])
     row = db.lock(session, Person, act.person_id)
     row.name, row.language = name.strip(), language if language in LANGUAGES else row.language
     for key, value in (preferences or {}).items():
         if value and value not in PREFERENCES[key]:
-            raise Invalid([Problem(key, say("This cannot be chosen here."))])
+            raise ValidationError([FieldError(key, msg("This cannot be chosen here."))])
         setattr(row, key, value or None)
     row.search_key = search_key(row.name, row.email)
     session.flush()
@@ -167,12 +177,12 @@ def edit_account(
     return _person_view(row)
 
 
-def choose_language(session: Session, act: Act, *, language: str) -> None:
+def choose_language(session: Session, act: Actor, *, language: str) -> None:
     """Change only the language of one's pages and mail; an unknown one changes nothing.
 
     Not in the log: it is pressed often, says nothing of an account's safety, and binds nobody.
     """
-    own(act)
+    current_person(act)
     if language in LANGUAGES:
         db.lock(session, Person, act.person_id).language = language
         session.flush()

@@ -26,8 +26,8 @@ from joserfc.errors import ExpiredTokenError, JoseError
 from joserfc.jwk import import_key
 
 from portal.identity.sso.discovery import ALGORITHMS, Client, Keys, Metadata, fetch, printable, usable_keys
-from portal.identity.sso.errors import NotBelieved
-from portal.lib.http_client import Reach
+from portal.identity.sso.errors import OidcError
+from portal.lib.http_client import EgressPolicy
 
 LEEWAY: Final = 60
 """Seconds by which the provider's clock may differ from ours."""
@@ -62,11 +62,19 @@ def authorization_address(
     max_age = None if client.max_age is None else str(int(client.max_age.total_seconds()))
     return str(
         prepare_grant_uri(
-            metadata.authorization_endpoint, client.client_id, "code", client.redirect_uri, SCOPES, state,
-            nonce=nonce, code_challenge=create_s256_code_challenge(verifier), code_challenge_method="S256",
-            max_age=max_age, prompt="login" if anew else None,
+            metadata.authorization_endpoint,
+            client.client_id,
+            "code",
+            client.redirect_uri,
+            SCOPES,
+            state,
+            nonce=nonce,
+            code_challenge=create_s256_code_challenge(verifier),
+            code_challenge_method="S256",
+            max_age=max_age,
+            prompt="login" if anew else None,
         )
-    )  # fmt: skip
+    )
 
 
 def check_response(metadata: Metadata, iss: str | None) -> None:
@@ -74,15 +82,19 @@ def check_response(metadata: Metadata, iss: str | None) -> None:
     if iss is None and not metadata.names_itself:
         return
     if iss != metadata.issuer:
-        raise NotBelieved("response-iss")
+        raise OidcError("response-iss")
 
 
-def redeem(metadata: Metadata, client: Client, reach: Reach, *, code: str, verifier: str) -> tuple[str, str]:
+def redeem(
+    metadata: Metadata, client: Client, reach: EgressPolicy, *, code: str, verifier: str
+) -> tuple[str, str]:
     """ID token and access token for a code (Core §3.1.3). Neither is kept, logged or shown anywhere."""
     form = {
-        "grant_type": "authorization_code", "code": code, "redirect_uri": client.redirect_uri,
+        "grant_type": "authorization_code",
+        "code": code,
+        "redirect_uri": client.redirect_uri,
         "code_verifier": verifier,
-    }  # fmt: skip
+    }
     authorization = ""
     if metadata.secret_by_post:
         form |= {"client_id": client.client_id, "client_secret": client.secret}
@@ -91,12 +103,12 @@ def redeem(metadata: Metadata, client: Client, reach: Reach, *, code: str, verif
         authorization = "Basic " + base64.b64encode(pair.encode()).decode()
     status, answer = fetch(metadata.token_endpoint, reach, form=form, authorization=authorization)
     if status != 200:
-        raise NotBelieved("token-refused", told=printable(answer.get("error")))
+        raise OidcError("token-refused", told=printable(answer.get("error")))
     kind, access_token, id_token = (answer.get(one) for one in ("token_type", "access_token", "id_token"))
     if not isinstance(kind, str) or kind.lower() != "bearer" or not isinstance(access_token, str):
-        raise NotBelieved("token-type")
+        raise OidcError("token-type")
     if not isinstance(id_token, str) or not id_token:  # Core §3.1.3.3; Authlib lets it pass
-        raise NotBelieved("no-id-token")
+        raise OidcError("no-id-token")
     return id_token, access_token
 
 
@@ -119,13 +131,13 @@ def _header(id_token: str, algorithms: Sequence[str]) -> Mapping[str, Any]:
     try:
         header = jws.extract_compact(id_token.encode(), registry=_AnyAllowed()).headers()
     except (JoseError, ValueError, TypeError, AttributeError, RecursionError) as error:
-        raise NotBelieved("malformed") from error
+        raise OidcError("malformed") from error
     if header.get("alg") not in algorithms:  # RFC 8725 §3.1: the verifier says which, never the token
-        raise NotBelieved("algorithm")
+        raise OidcError("algorithm")
     if any(name in header for name in ("jwk", "jku", "x5u")):  # RFC 8725 §3.10
-        raise NotBelieved("header-key")
+        raise OidcError("header-key")
     if str(header.get("typ", "JWT")).lower() != "jwt":  # RFC 8725 §3.11: a logout token is no sign-in
-        raise NotBelieved("token-kind")
+        raise OidcError("token-kind")
     return header
 
 
@@ -135,10 +147,10 @@ def _key(header: Mapping[str, Any], keys: Keys) -> dict[str, Any]:
     for afresh in (False, True):
         found = usable_keys(keys(afresh), header["alg"], kid)
         if len(found) > 1:
-            raise NotBelieved("two-keys")
+            raise OidcError("two-keys")
         if found:
             return found[0]
-    raise NotBelieved("no-key")
+    raise OidcError("no-key")
 
 
 def _signed_claims(id_token: str, header: Mapping[str, Any], key: dict[str, Any]) -> dict[str, Any]:
@@ -146,7 +158,7 @@ def _signed_claims(id_token: str, header: Mapping[str, Any], key: dict[str, Any]
         imported = import_key({**key, "alg": header["alg"]})
         return jwt.decode(id_token, imported, registry=_AnyAllowed()).claims
     except (JoseError, ValueError, TypeError, KeyError, RecursionError) as error:
-        raise NotBelieved("signature") from error
+        raise OidcError("signature") from error
 
 
 _TEXTS: Final = ("iss", "nonce", "azp", "at_hash")
@@ -157,12 +169,15 @@ def _check_kinds(claims: Mapping[str, Any]) -> None:
     """Each claim is of its JSON type; comparisons with another type could go either way."""
     texts = all(isinstance(claims[one], str) for one in _TEXTS if one in claims)
     numbers = all(
-        isinstance(claims[one], int | float) and not isinstance(claims[one], bool)
-        and math.isfinite(claims[one]) and abs(claims[one]) < 1e11
-        for one in _NUMBERS if one in claims
-    )  # fmt: skip
+        isinstance(claims[one], int | float)
+        and not isinstance(claims[one], bool)
+        and math.isfinite(claims[one])
+        and abs(claims[one]) < 1e11
+        for one in _NUMBERS
+        if one in claims
+    )
     if not texts or not numbers:
-        raise NotBelieved("malformed")
+        raise OidcError("malformed")
 
 
 def _check_claims(
@@ -170,28 +185,35 @@ def _check_claims(
 ) -> None:
     """What Authlib checks: Core §3.1.3.7 steps 2, 4, 5, 9, 10 and 11, and RFC 7519 §4.1.5."""
     token = CodeIDToken(
-        dict(claims), dict(header),
+        dict(claims),
+        dict(header),
         options={
             "iss": {"essential": True, "value": client.issuer},
             "aud": {"essential": True, "value": client.client_id},
         },
         params={"client_id": client.client_id, "nonce": nonce},
-    )  # fmt: skip
+    )
     try:
         token.validate(now=at, leeway=LEEWAY)
     except ExpiredTokenError as error:
-        raise NotBelieved("exp") from error
+        raise OidcError("exp") from error
     except JoseError as error:
         claim = str(getattr(error, "claim", None) or "").split(",")[0]
         known = claim in {"iss", "sub", "aud", "azp", "exp", "iat", "nbf", "nonce"}
-        raise NotBelieved(claim if known else "malformed") from error
+        raise OidcError(claim if known else "malformed") from error
 
 
 def verified(
-    id_token: str, access_token: str, metadata: Metadata, client: Client, keys: Keys, *, nonce: str,
+    id_token: str,
+    access_token: str,
+    metadata: Metadata,
+    client: Client,
+    keys: Keys,
+    *,
+    nonce: str,
     at: datetime,
-) -> dict[str, Any]:  # fmt: skip
-    """The claims of an ID token that answers this very sign-in (Core §3.1.3.7). Raises `NotBelieved`."""
+) -> dict[str, Any]:
+    """The claims of an ID token that answers this very sign-in (Core §3.1.3.7). Raises `OidcError`."""
     header = _header(id_token, metadata.algorithms)
     claims = _signed_claims(id_token, header, _key(header, keys))
     _check_kinds(claims)
@@ -203,7 +225,7 @@ def verified(
     if given is not None:
         half = create_half_hash(access_token, header["alg"])
         if not compare_digest(half, given.encode()):
-            raise NotBelieved("at-hash")
+            raise OidcError("at-hash")
     return claims
 
 
@@ -211,7 +233,7 @@ def _check_subject(subject: object) -> None:
     """At most 255 ASCII characters (Core §2), and printable, so that it is kept as it was given."""
     whole = isinstance(subject, str) and 0 < len(subject) <= 255
     if not whole or not str(subject).isascii() or not str(subject).isprintable():
-        raise NotBelieved("sub")
+        raise OidcError("sub")
 
 
 def _check_auth_time(claims: Mapping[str, Any], max_age: timedelta | None, now: int) -> None:
@@ -220,11 +242,16 @@ def _check_auth_time(claims: Mapping[str, Any], max_age: timedelta | None, now: 
         return
     given = claims.get("auth_time")
     if given is None or given < now - max_age.total_seconds() - LEEWAY or given > now + LEEWAY:
-        raise NotBelieved("auth-time")
+        raise OidcError("auth-time")
 
 
 def about_person(
-    claims: Mapping[str, Any], access_token: str, metadata: Metadata, reach: Reach, *, needs_email: bool
+    claims: Mapping[str, Any],
+    access_token: str,
+    metadata: Metadata,
+    reach: EgressPolicy,
+    *,
+    needs_email: bool,
 ) -> Claims:
     """Who the claims are about. The userinfo endpoint is asked only for an address that is lacking.
 
@@ -234,12 +261,14 @@ def about_person(
     if needs_email and "email" not in claims and metadata.userinfo_endpoint:
         status, found = fetch(metadata.userinfo_endpoint, reach, bearer=access_token)
         if status != 200 or found.get("sub") != claims["sub"]:
-            raise NotBelieved("userinfo-sub")
+            raise OidcError("userinfo-sub")
     email, name = found.get("email"), claims.get("name", found.get("name"))
     auth_time = claims.get("auth_time")
     return Claims(
-        issuer=claims["iss"], subject=claims["sub"], email=email if isinstance(email, str) else None,
+        issuer=claims["iss"],
+        subject=claims["sub"],
+        email=email if isinstance(email, str) else None,
         email_verified=found.get("email_verified") is True,
         name=printable(name, 200).strip() or None if isinstance(name, str) else None,
         auth_time=None if auth_time is None else datetime.fromtimestamp(auth_time, tz=UTC),
-    )  # fmt: skip
+    )

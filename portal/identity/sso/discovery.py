@@ -14,12 +14,12 @@ from threading import Lock
 from typing import Any, Final
 from urllib.parse import urlencode, urlsplit
 
-from portal.core.errors import Invalid
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.parsing import json_of
-from portal.identity.sso.errors import NotBelieved
+from portal.identity.sso.errors import OidcError
 from portal.lib import http_client
-from portal.lib.http_client import Reach
+from portal.lib.http_client import EgressPolicy
 
 ALGORITHMS: Final = ("RS256", "PS256", "ES256", "EdDSA")
 """What an ID token may be signed with: never ``none``, never a shared secret."""
@@ -64,14 +64,14 @@ class Metadata:
 # --- what the provider says of itself -------------------------------------------------------------
 
 
-def issuer_problem(issuer: str, *, loopback: bool) -> Sentence | None:
+def issuer_problem(issuer: str, *, loopback: bool) -> LazyMessage | None:
     """What is wrong with an issuer as typed, or None: https, no query, no fragment (Discovery §3)."""
     try:
         parts = http_client.checked_url(issuer, loopback=loopback)
-    except Invalid:
-        return say("Give an address that begins with https:// and has no user name.")
+    except ValidationError:
+        return msg("Give an address that begins with https:// and has no user name.")
     if parts.query or parts.fragment or issuer != issuer.strip():
-        return say("The issuer is an address without “?” and “#”.")
+        return msg("The issuer is an address without “?” and “#”.")
     return None
 
 
@@ -85,10 +85,10 @@ def _texts(document: Mapping[str, Any], name: str, default: Sequence[str]) -> li
     return [one for one in given if isinstance(one, str)] if isinstance(given, list | tuple) else []
 
 
-def _addresses(document: Mapping[str, Any], loopback: bool) -> tuple[dict[str, str], list[Sentence]]:
+def _addresses(document: Mapping[str, Any], loopback: bool) -> tuple[dict[str, str], list[LazyMessage]]:
     """The endpoints, and what is wrong with them."""
     found: dict[str, str] = {}
-    problems: list[Sentence] = []
+    problems: list[LazyMessage] = []
     for name in ("authorization_endpoint", "token_endpoint", "jwks_uri", "userinfo_endpoint"):
         given = document.get(name)
         if given is None and name == "userinfo_endpoint":
@@ -96,8 +96,8 @@ def _addresses(document: Mapping[str, Any], loopback: bool) -> tuple[dict[str, s
             continue
         try:
             http_client.checked_url(given if isinstance(given, str) else "", loopback=loopback)
-        except Invalid:
-            problems.append(say("%(name)s is missing or is no https:// address.", name=name))
+        except ValidationError:
+            problems.append(msg("%(name)s is missing or is no https:// address.", name=name))
         else:
             found[name] = str(given)
     return found, problems
@@ -105,36 +105,40 @@ def _addresses(document: Mapping[str, Any], loopback: bool) -> tuple[dict[str, s
 
 def read_metadata(
     document: Mapping[str, Any], issuer: str, *, loopback: bool = False
-) -> tuple[Metadata | None, tuple[Sentence, ...]]:
+) -> tuple[Metadata | None, tuple[LazyMessage, ...]]:
     """A provider's description, and every problem that it has; None as long as there is one."""
     addresses, problems = _addresses(document, loopback)
     if document.get("issuer") != issuer:  # Discovery §4.3: exactly, so that nobody speaks for another
         problems.append(
-            say(
+            msg(
                 "It says it is “%(said)s”, but the issuer given here is “%(given)s”; they must be the same, "
                 "letter by letter.",
-                said=str(document.get("issuer"))[:200], given=issuer,
+                said=str(document.get("issuer"))[:200],
+                given=issuer,
             )
-        )  # fmt: skip
+        )
     if "code" not in _texts(document, "response_types_supported", ()):
-        problems.append(say("It does not offer the code flow (response_types_supported: code)."))
+        problems.append(msg("It does not offer the code flow (response_types_supported: code)."))
     offered = _texts(document, "id_token_signing_alg_values_supported", ())
     algorithms = tuple(one for one in ALGORITHMS if one in offered)
     if not algorithms:
-        problems.append(say("It signs ID tokens with none of %(list)s.", list=", ".join(ALGORITHMS)))
+        problems.append(msg("It signs ID tokens with none of %(list)s.", list=", ".join(ALGORITHMS)))
     # Named without S256 is a provider that would drop the proof; named not at all says nothing either way
     # (OpenID Connect has no such field), and S256 is sent all the same.
     if "S256" not in _texts(document, "code_challenge_methods_supported", ("S256",)):
-        problems.append(say("It does not offer PKCE with S256 (code_challenge_methods_supported)."))
+        problems.append(msg("It does not offer PKCE with S256 (code_challenge_methods_supported)."))
     methods = _texts(document, "token_endpoint_auth_methods_supported", ("client_secret_basic",))
     if not {"client_secret_basic", "client_secret_post"} & set(methods):
-        problems.append(say("It takes the secret neither by client_secret_basic nor by client_secret_post."))
+        problems.append(msg("It takes the secret neither by client_secret_basic nor by client_secret_post."))
     if problems:
         return None, tuple(problems)
     return Metadata(
-        issuer=issuer, algorithms=algorithms, secret_by_post="client_secret_basic" not in methods,
-        names_itself=document.get("authorization_response_iss_parameter_supported") is True, **addresses,
-    ), ()  # fmt: skip
+        issuer=issuer,
+        algorithms=algorithms,
+        secret_by_post="client_secret_basic" not in methods,
+        names_itself=document.get("authorization_response_iss_parameter_supported") is True,
+        **addresses,
+    ), ()
 
 
 def usable_keys(document: Mapping[str, Any], algorithm: str, kid: str | None = None) -> list[dict[str, Any]]:
@@ -165,10 +169,14 @@ def _is_short(key: Mapping[str, Any]) -> bool:
 
 
 def fetch(
-    url: str, reach: Reach, *, bearer: str = "", form: Mapping[str, str] | None = None,
+    url: str,
+    reach: EgressPolicy,
+    *,
+    bearer: str = "",
+    form: Mapping[str, str] | None = None,
     authorization: str = "",
-) -> tuple[int, dict[str, Any]]:  # fmt: skip
-    """Status and JSON object that *url* answers, by GET or, with *form*, by POST. Raises `NotBelieved`."""
+) -> tuple[int, dict[str, Any]]:
+    """Status and JSON object that *url* answers, by GET or, with *form*, by POST. Raises `OidcError`."""
     headers = {"accept": "application/json", "user-agent": "Rensho"}
     if bearer:
         headers["authorization"] = f"Bearer {bearer}"
@@ -180,19 +188,24 @@ def fetch(
         body = urlencode(form).encode()
     try:
         answer = http_client.call(
-            "GET" if body is None else "POST", url, headers=headers, body=body, reach=reach, seconds=SECONDS,
+            "GET" if body is None else "POST",
+            url,
+            headers=headers,
+            body=body,
+            reach=reach,
+            seconds=SECONDS,
             most_bytes=MOST_BYTES,
-        )  # fmt: skip
-    except (OSError, HTTPException, ValueError, Invalid) as error:
-        raise NotBelieved("unreachable") from error
+        )
+    except (OSError, HTTPException, ValueError, ValidationError) as error:
+        raise OidcError("unreachable") from error
     if 300 <= answer.status < 400:
-        raise NotBelieved("redirect")
+        raise OidcError("redirect")
     try:
         found = json_of(answer.body)
     except ValueError as error:
-        raise NotBelieved("not-json") from error
+        raise OidcError("not-json") from error
     if not isinstance(found, dict):
-        raise NotBelieved("not-json")
+        raise OidcError("not-json")
     return answer.status, found
 
 
@@ -218,7 +231,7 @@ def forget() -> None:
         _kept.clear()
 
 
-def _document(url: str, reach: Reach, most_seconds: float) -> dict[str, Any]:
+def _document(url: str, reach: EgressPolicy, most_seconds: float) -> dict[str, Any]:
     """The JSON object at *url*, at most *most_seconds* old. What is no answer is not kept."""
     with _lock:
         at, found = _kept.get(url, (-KEPT, {}))
@@ -226,23 +239,25 @@ def _document(url: str, reach: Reach, most_seconds: float) -> dict[str, Any]:
         return found
     status, found = fetch(url, reach)
     if status != 200:
-        raise NotBelieved("unreachable")
+        raise OidcError("unreachable")
     with _lock:
         _kept[url] = (time.monotonic(), found)
     return found
 
 
-def ask(issuer: str, reach: Reach, *, afresh: bool = False) -> tuple[Metadata | None, tuple[Sentence, ...]]:
-    """What a provider says of itself, and every problem with it. Raises `NotBelieved` if it says nothing."""
+def ask(
+    issuer: str, reach: EgressPolicy, *, afresh: bool = False
+) -> tuple[Metadata | None, tuple[LazyMessage, ...]]:
+    """What a provider says of itself, and every problem with it. Raises `OidcError` if it says nothing."""
     document = _document(discovery_address(issuer), reach, 0 if afresh else KEPT)
     return read_metadata(document, issuer, loopback=reach.loopback)
 
 
-def metadata_of(issuer: str, reach: Reach) -> Metadata:
-    """The description of a provider that has no mistakes. Raises `NotBelieved`."""
+def metadata_of(issuer: str, reach: EgressPolicy) -> Metadata:
+    """The description of a provider that has no mistakes. Raises `OidcError`."""
     metadata, problems = ask(issuer, reach)
     if metadata is None:
-        raise NotBelieved("discovery", told=str(problems[0]))
+        raise OidcError("discovery", told=str(problems[0]))
     return metadata
 
 
@@ -250,7 +265,7 @@ Keys = Callable[[bool], Mapping[str, Any]]
 """A provider's JWK set; with True as it is now, not as it was kept."""
 
 
-def keys_of(metadata: Metadata, reach: Reach) -> Keys:
+def keys_of(metadata: Metadata, reach: EgressPolicy) -> Keys:
     """The provider's keys, kept, and asked for once more where a token names one that is not among them."""
 
     def keys(afresh: bool) -> Mapping[str, Any]:

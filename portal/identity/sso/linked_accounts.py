@@ -9,13 +9,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity.mfa.service import held
+from portal.identity.mfa.service import enrolled_factors
 from portal.identity.models import OidcIdentity, OidcProvider, Person
-from portal.identity.people.service import own
+from portal.identity.people.service import current_person
 from portal.identity.sso import providers
 from portal.identity.sso.discovery import host_of
 
@@ -33,35 +33,40 @@ class LinkView:
     in_use: bool
 
 
-def links(session: Session, act: Act) -> tuple[LinkView, ...]:
+def links(session: Session, act: Actor) -> tuple[LinkView, ...]:
     """One's own, the oldest first."""
     query = (
         sa.select(OidcIdentity, OidcProvider)
         .join(OidcProvider, OidcProvider.id == OidcIdentity.provider_id)
-        .where(OidcIdentity.person_id == own(act))
+        .where(OidcIdentity.person_id == current_person(act))
         .order_by(OidcIdentity.id)
     )
     return tuple(
         LinkView(
-            one.id, row.id, row.name, host_of(row.issuer), one.created_at, one.last_used_at,
+            one.id,
+            row.id,
+            row.name,
+            host_of(row.issuer),
+            one.created_at,
+            one.last_used_at,
             row.disabled_at is None,
         )
         for one, row in session.execute(query).tuples()
-    )  # fmt: skip
+    )
 
 
-def unlink(session: Session, act: Act, *, link_id: str) -> None:
+def unlink(session: Session, act: Actor, *, link_id: str) -> None:
     """Take a link back: sessions begun with it end, and the person is told by mail.
 
     Raises `NotFound` for anybody else's, `Conflict` for the last way in: nobody locks themselves out.
     """
-    require(act, Permission.link_change, about=about_of("unlink", link_id))
+    require_permission(act, Permission.link_change, about=step_up_binding("unlink", link_id))
     row = session.get(OidcIdentity, link_id, with_for_update=True, populate_existing=True)
-    if row is None or row.person_id != own(act):
+    if row is None or row.person_id != current_person(act):
         raise NotFound
     person = session.get_one(Person, row.person_id, with_for_update=True)
     if not _other_ways_in(session, person, row.id):
-        raise Conflict(say("This is your only way in. Set a password first, then unlink it."))
+        raise Conflict(msg("This is your only way in. Set a password first, then unlink it."))
     provider = session.get_one(OidcProvider, row.provider_id)
     providers.end_sessions_of(session, act, provider_id=row.provider_id, person_id=person.id)
     session.delete(row)
@@ -72,7 +77,7 @@ def unlink(session: Session, act: Act, *, link_id: str) -> None:
 
 def _other_ways_in(session: Session, person: Person, link_id: str) -> bool:
     """Whether the person can come in without this link: by password, passkey or another company's account."""
-    if person.password_hash is not None or held(session, person.id).passkeys:
+    if person.password_hash is not None or enrolled_factors(session, person.id).passkeys:
         return True
     others = (
         sa.select(OidcIdentity.id)

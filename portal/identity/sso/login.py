@@ -21,20 +21,20 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind, about_of, require
+from portal.core.actor import Actor, Factor, FactorKind, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import FRESH, Permission
 from portal.identity import challenges, rate_limits
 from portal.identity.models import OidcIdentity, OidcProvider, Person
 from portal.identity.people import service as people
 from portal.identity.people.email_addresses import domain_of, same_mailbox
-from portal.identity.sessions import Entered, open_session, renew
+from portal.identity.sessions import SessionGrant, open_session, renew
 from portal.identity.sso import client as sso_client
 from portal.identity.sso import discovery, providers
 from portal.identity.sso.client import Claims
-from portal.identity.sso.errors import NotBelieved
+from portal.identity.sso.errors import OidcError
 from portal.identity.sso.providers import Setup
 
 STATE: Final = "oidc"
@@ -59,10 +59,10 @@ class Registry(Protocol):
     def seats(self, session: Session, person_id: str) -> Mapping[str | None, str]:
         """The person's live seats: their ids by member (None: the association)."""
 
-    def invited(self, session: Session, act: Act, token_hash: str) -> Invited | None:
+    def invited(self, session: Session, act: Actor, token_hash: str) -> Invited | None:
         """The invitation of this link, if it can be accepted now."""
 
-    def accept(self, session: Session, act: Act, token_hash: str) -> str:
+    def accept(self, session: Session, act: Actor, token_hash: str) -> str:
         """Accept it for the act's person; the id of the seat."""
 
 
@@ -73,7 +73,7 @@ class Came:
     ``again``: it is the session that there was, of somebody who has signed in anew.
     """
 
-    entered: Entered | None
+    entered: SessionGrant | None
     next: str
     accepted: bool = False
     again: bool = False
@@ -84,7 +84,7 @@ def browser_hash(browser: str) -> str:
     return sha256(browser.encode()).hexdigest()
 
 
-def count(act: Act) -> None:
+def count(act: Actor) -> None:
     """Count one look-up or beginning from this corner. Raises `TooMany`."""
     db.run(rate_limits.enter, act, limits=rate_limits.limits("oidc", act))
 
@@ -93,21 +93,19 @@ def count(act: Act) -> None:
 
 
 def begin(
-    act: Act, *, provider_id: str, browser: str, setup: Setup, invitation: str = "", next_page: str = ""
+    act: Actor, *, provider_id: str, browser: str, setup: Setup, invitation: str = "", next_page: str = ""
 ) -> str:
     """The address to send the browser to; the state of the sign-in is kept for ten minutes.
 
     *browser* is a secret in this browser's cookie, *invitation* the hash of an invitation's token. Raises
-    `NotFound`, `NotBelieved` where the provider is out of use or cannot be reached, `TooMany`.
+    `NotFound`, `OidcError` where the provider is out of use or cannot be reached, `TooMany`.
     """
     count(act)
     purpose = "invitation" if invitation else "sign-in"
-    return _begin(
-        act, purpose, provider_id, browser, setup, {"invitation": invitation, "next": next_page}
-    )  # fmt: skip
+    return _begin(act, purpose, provider_id, browser, setup, {"invitation": invitation, "next": next_page})
 
 
-def would_lead_to(act: Act, *, provider_id: str, setup: Setup, again: bool = False) -> str:
+def would_lead_to(act: Actor, *, provider_id: str, setup: Setup, again: bool = False) -> str:
     """Where `begin` (or `begin_again`) would send the browser, without what makes it a sign-in.
 
     Begins none, keeps nothing. Raises as they do.
@@ -119,20 +117,20 @@ def would_lead_to(act: Act, *, provider_id: str, setup: Setup, again: bool = Fal
     return discovery.metadata_of(client.issuer, setup.reach).authorization_endpoint
 
 
-def begin_link(act: Act, *, provider_id: str, browser: str, setup: Setup, registry: Registry) -> str:
+def begin_link(act: Actor, *, provider_id: str, browser: str, setup: Setup, registry: Registry) -> str:
     """The same for somebody who is signed in, to be linked; needs a proof for just this."""
 
-    def check(session: Session, act: Act) -> None:
-        require(act, Permission.link_change, about=about_of("link", provider_id))
+    def check(session: Session, act: Actor) -> None:
+        require_permission(act, Permission.link_change, about=step_up_binding("link", provider_id))
         row = providers.usable(session, provider_id)
-        if row.member_id not in registry.seats(session, people.own(act)):
+        if row.member_id not in registry.seats(session, people.current_person(act)):
             raise NotFound
 
     db.read(check, act)
     return _begin(act, "link", provider_id, browser, setup, {"next": ""})
 
 
-def begin_again(act: Act, *, provider_id: str, browser: str, setup: Setup) -> str:
+def begin_again(act: Actor, *, provider_id: str, browser: str, setup: Setup) -> str:
     """The same for somebody who signed in with this provider, to sign in there anew (decision 0014).
 
     Raises `NotFound` for another provider than that of the session.
@@ -142,7 +140,7 @@ def begin_again(act: Act, *, provider_id: str, browser: str, setup: Setup) -> st
     return _begin(act, "again", provider_id, browser, setup, {"next": ""})
 
 
-def _began_with(act: Act, provider_id: str) -> None:
+def _began_with(act: Actor, provider_id: str) -> None:
     """Stop unless the act's session was begun with this provider. Raises `NotFound`."""
     with_it = [one.detail.get("provider") for one in act.factors if one.kind is FactorKind.oidc]
     if act.person_id is None or provider_id not in with_it:
@@ -150,7 +148,7 @@ def _began_with(act: Act, provider_id: str) -> None:
 
 
 def _begin(
-    act: Act, purpose: str, provider_id: str, browser: str, setup: Setup, data: Mapping[str, str]
+    act: Actor, purpose: str, provider_id: str, browser: str, setup: Setup, data: Mapping[str, str]
 ) -> str:
     client = db.read(providers.client_of, act, provider_id=provider_id, setup=setup)
     if purpose == "again":
@@ -161,10 +159,21 @@ def _begin(
     nonce, verifier = secrets.token_urlsafe(32), secrets.token_urlsafe(48)
     max_age = None if client.max_age is None else int(client.max_age.total_seconds())
     state = db.run(
-        challenges.issue, act, kind=STATE, valid_for=VALID_FOR, person_id=act.person_id,
-        data={**data, "purpose": purpose, "provider": provider_id, "browser": browser_hash(browser),
-              "nonce": nonce, "verifier": verifier, "max_age": max_age},
-    )  # fmt: skip
+        challenges.issue,
+        act,
+        kind=STATE,
+        valid_for=VALID_FOR,
+        person_id=act.person_id,
+        data={
+            **data,
+            "purpose": purpose,
+            "provider": provider_id,
+            "browser": browser_hash(browser),
+            "nonce": nonce,
+            "verifier": verifier,
+            "max_age": max_age,
+        },
+    )
     return sso_client.authorization_address(
         metadata, client, state=state, nonce=nonce, verifier=verifier, anew=purpose == "again"
     )
@@ -185,7 +194,7 @@ class Response:
 
 
 def finish(
-    act: Act,
+    act: Actor,
     *,
     provider_id: str,
     response: Response,
@@ -194,25 +203,25 @@ def finish(
     registry: Registry,
     token: str = "",
 ) -> Came:
-    """Who came back, and what comes of it. Raises `NotBelieved`, `NotFound`, `Conflict`.
+    """Who came back, and what comes of it. Raises `OidcError`, `NotFound`, `Conflict`.
 
     *token*: that of the session of whoever is signed in in this browser.
     """
     asked = db.run(
-        challenges.take, act, kind=STATE, token=response.state, refusal=NotBelieved("state")
+        challenges.take, act, kind=STATE, token=response.state, refusal=OidcError("state")
     )  # used up, whatever comes of it
     began = asked.data
     if began["browser"] != browser_hash(browser) or began["provider"] != provider_id:
-        raise NotBelieved("state")
+        raise OidcError("state")
     client = db.read(providers.client_of, act, provider_id=provider_id, setup=setup)
     client = replace(client, max_age=_oldest(act, asked))
     metadata = discovery.metadata_of(client.issuer, setup.reach)
     sso_client.check_response(metadata, response.iss)
     if response.error is not None:
         reason = "cancelled" if response.error == "access_denied" else "provider-error"
-        raise NotBelieved(reason, told=discovery.printable(response.error_description or response.error))
+        raise OidcError(reason, told=discovery.printable(response.error_description or response.error))
     if not response.code:
-        raise NotBelieved("parameters")
+        raise OidcError("parameters")
     id_token, access_token = sso_client.redeem(
         metadata, client, setup.reach, code=response.code, verifier=began["verifier"]
     )
@@ -224,12 +233,16 @@ def finish(
         found, access_token, metadata, setup.reach, needs_email=began["purpose"] == "invitation"
     )
     return db.run(
-        _decide, act, provider_id=provider_id, began={**began, "person": asked.person_id, "token": token},
-        claims=claims, registry=registry,
-    )  # fmt: skip
+        _decide,
+        act,
+        provider_id=provider_id,
+        began={**began, "person": asked.person_id, "token": token},
+        claims=claims,
+        registry=registry,
+    )
 
 
-def _oldest(act: Act, asked: challenges.Asked) -> timedelta | None:
+def _oldest(act: Actor, asked: challenges.Asked) -> timedelta | None:
     """How long ago the person may have signed in there; None where it is not asked.
 
     Who is to sign in anew does so after being sent there: an address from which somebody took the wish to be
@@ -253,7 +266,7 @@ class _Arrival:
 
 def _decide(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     provider_id: str,
     began: Mapping[str, str | None],
@@ -268,7 +281,7 @@ def _decide(
         .with_for_update()
     ).first()
     if known is not None and known.provider_id != provider_id:
-        raise NotBelieved("other-provider")
+        raise OidcError("other-provider")
     arrival = _Arrival(row, known, claims, registry)
     next_page = began.get("next") or ""
     if began["purpose"] == "link":
@@ -277,21 +290,21 @@ def _decide(
     if began["purpose"] == "again":
         return Came(_again(session, act, arrival, began), next_page, again=True)
     if act.person_id is not None:
-        raise NotBelieved("signed-in-as-other")
+        raise OidcError("signed-in-as-other")
     if began["purpose"] == "invitation":
         return _accept(session, act, arrival, began["invitation"] or "")
     if known is None:
-        raise NotBelieved("unknown")
+        raise OidcError("unknown")
     return Came(_enter(session, act, arrival, known), next_page)
 
 
-def _again(session: Session, act: Act, arrival: _Arrival, began: Mapping[str, str | None]) -> Entered:
+def _again(session: Session, act: Actor, arrival: _Arrival, began: Mapping[str, str | None]) -> SessionGrant:
     """The session goes on with a sign-in of now, under another token, if the same person came back."""
     known = arrival.known
     if act.person_id is None or act.person_id != began["person"]:
-        raise NotBelieved("signed-in-as-other")
+        raise OidcError("signed-in-as-other")
     if known is None or known.person_id != act.person_id:
-        raise NotBelieved("other-person")
+        raise OidcError("other-person")
     _began_with(act, arrival.row.id)
     known.last_used_at = act.at
     entered = renew(session, act, token=began["token"] or "", factors=[_factor(act, arrival.row, known)])
@@ -299,31 +312,36 @@ def _again(session: Session, act: Act, arrival: _Arrival, began: Mapping[str, st
     return entered
 
 
-def _factor(act: Act, row: OidcProvider, known: OidcIdentity) -> Factor:
+def _factor(act: Actor, row: OidcProvider, known: OidcIdentity) -> Factor:
     detail = {"issuer": known.issuer, "subject": known.subject, "provider": row.id}
     return Factor(FactorKind.oidc, act.at, detail)
 
 
-def _enter(session: Session, act: Act, arrival: _Arrival, known: OidcIdentity) -> Entered:
+def _enter(session: Session, act: Actor, arrival: _Arrival, known: OidcIdentity) -> SessionGrant:
     """A session for a linked person with a seat at the provider's member, acting from that seat."""
     person = session.get_one(Person, known.person_id)
     if person.disabled_at is not None:
-        raise NotBelieved("person-disabled")
+        raise OidcError("person-disabled")
     row = arrival.row
     seat_id = arrival.registry.seats(session, person.id).get(row.member_id)
     if seat_id is None:
-        raise NotBelieved("no-seat")
+        raise OidcError("no-seat")
     known.last_used_at = act.at
     factors = [_factor(act, row, known)]
     return open_session(session, act, person_id=person.id, factors=factors, seat_id=seat_id)
 
 
-def _link(session: Session, act: Act, row: OidcProvider, person: Person, claims: Claims) -> OidcIdentity:
+def _link(session: Session, act: Actor, row: OidcProvider, person: Person, claims: Claims) -> OidcIdentity:
     """Note who somebody is at a provider, and tell them by mail."""
     found = OidcIdentity(
-        id=new_id(), provider_id=row.id, issuer=claims.issuer, subject=claims.subject, person_id=person.id,
-        created_at=act.at, last_used_at=act.at,
-    )  # fmt: skip
+        id=new_id(),
+        provider_id=row.id,
+        issuer=claims.issuer,
+        subject=claims.subject,
+        person_id=person.id,
+        created_at=act.at,
+        last_used_at=act.at,
+    )
     session.add(found)
     session.flush()
     log.append(
@@ -333,28 +351,28 @@ def _link(session: Session, act: Act, row: OidcProvider, person: Person, claims:
     return found
 
 
-def _link_signed_in(session: Session, act: Act, arrival: _Arrival, person_id: str | None) -> None:
+def _link_signed_in(session: Session, act: Actor, arrival: _Arrival, person_id: str | None) -> None:
     row, known, claims = arrival.row, arrival.known, arrival.claims
     if act.person_id is None or act.person_id != person_id:
-        raise NotBelieved("signed-in-as-other")
+        raise OidcError("signed-in-as-other")
     if known is not None:
         if known.person_id != act.person_id:
-            raise NotBelieved("other-person")
+            raise OidcError("other-person")
         return
     if row.member_id not in arrival.registry.seats(session, act.person_id):
-        raise NotBelieved("no-seat")
+        raise OidcError("no-seat")
     # An address is not needed, but one of elsewhere is a guest's account, which is not the company's.
     if claims.email is not None and domain_of(claims.email) not in row.domains:
-        raise NotBelieved("email-domain")
+        raise OidcError("email-domain")
     mine = sa.select(OidcIdentity.id).where(
         OidcIdentity.provider_id == row.id, OidcIdentity.person_id == act.person_id
     )
     if session.scalar(mine) is not None:
-        raise Conflict(say("Another account of this company is linked to yours. Unlink it first."))
+        raise Conflict(msg("Another account of this company is linked to yours. Unlink it first."))
     _link(session, act, row, session.get_one(Person, act.person_id), claims)
 
 
-def _accept(session: Session, act: Act, arrival: _Arrival, token_hash: str) -> Came:
+def _accept(session: Session, act: Actor, arrival: _Arrival, token_hash: str) -> Came:
     """The holder of an invitation's link accepts with the provider instead of choosing a password.
 
     The provider vouches for the invited address: verified, of a domain that is its own, letter by letter.
@@ -362,29 +380,29 @@ def _accept(session: Session, act: Act, arrival: _Arrival, token_hash: str) -> C
     row, known, claims = arrival.row, arrival.known, arrival.claims
     invited = arrival.registry.invited(session, act, token_hash)
     if invited is None or invited.member_id != row.member_id:
-        raise NotBelieved("invitation")
+        raise OidcError("invitation")
     if claims.email is None or not claims.email_verified:
-        raise NotBelieved("email-unverified")
+        raise OidcError("email-unverified")
     if domain_of(claims.email) not in row.domains:
-        raise NotBelieved("email-domain")
+        raise OidcError("email-domain")
     if not same_mailbox(claims.email, invited.email):
-        raise NotBelieved("email-other")
+        raise OidcError("email-other")
     if known is None:
         known = _new_person(session, act, row, invited, claims)
     elif not same_mailbox(session.get_one(Person, known.person_id).email, invited.email):
-        raise NotBelieved("other-person")
+        raise OidcError("other-person")
     if session.get_one(Person, known.person_id).disabled_at is not None:
-        raise NotBelieved("person-disabled")
+        raise OidcError("person-disabled")
     arrival.registry.accept(session, replace(act, person_id=known.person_id), token_hash)
     return Came(_enter(session, act, arrival, known), "", accepted=True)
 
 
 def _new_person(
-    session: Session, act: Act, row: OidcProvider, invited: Invited, claims: Claims
+    session: Session, act: Actor, row: OidcProvider, invited: Invited, claims: Claims
 ) -> OidcIdentity:
     # Whoever has this address by now may be somebody else than whom it belonged to when its account was made.
     if people.find_person(session, invited.email) is not None:
-        raise NotBelieved("known-address")
+        raise OidcError("known-address")
     name = invited.name or claims.name or invited.email.partition("@")[0]
     made = people.create_person(session, act, email=invited.email, name=name, language=act.language)
     return _link(session, act, row, session.get_one(Person, made.id), claims)

@@ -15,10 +15,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.config import Settings
-from portal.core.actor import Act, FactorKind, about_of, require
+from portal.core.actor import Actor, FactorKind, require_permission, step_up_binding
 from portal.core.encryption import Secrets, box
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity import sessions
@@ -26,8 +26,8 @@ from portal.identity.models import OidcIdentity, OidcProvider, Person, SignInSes
 from portal.identity.people.email_addresses import domain_key, domain_of
 from portal.identity.sso import discovery
 from portal.identity.sso.discovery import Client, Metadata
-from portal.identity.sso.errors import NotBelieved
-from portal.lib.http_client import Reach
+from portal.identity.sso.errors import OidcError
+from portal.lib.http_client import EgressPolicy
 from portal.notifications import outbox
 
 
@@ -57,7 +57,7 @@ class Setup:
 
     base_url: str
     secret_key: Secrets
-    reach: Reach
+    reach: EgressPolicy
 
     def redirect_uri(self, provider_id: str) -> str:
         """Where this provider sends the browser back to: each its own, so that none answers for another."""
@@ -66,7 +66,7 @@ class Setup:
 
 def setup_of(settings: Settings) -> Setup:
     """The same, from the settings. On one's own machine a provider may be there too, by plain http."""
-    reach = Reach(loopback=settings.local, private=settings.private_providers)
+    reach = EgressPolicy(loopback=settings.local, private=settings.private_providers)
     return Setup(settings.base_url, settings.secrets, reach)
 
 
@@ -76,14 +76,21 @@ class Asked:
 
     metadata: Metadata | None
     keys: int
-    problems: tuple[Sentence, ...]
+    problems: tuple[LazyMessage, ...]
 
 
 def _view(row: OidcProvider) -> ProviderView:
     return ProviderView(
-        row.id, row.member_id, row.name, row.issuer, row.client_id, tuple(row.domains),
-        None if row.max_age is None else timedelta(seconds=row.max_age), row.created_at, row.disabled_at,
-    )  # fmt: skip
+        row.id,
+        row.member_id,
+        row.name,
+        row.issuer,
+        row.client_id,
+        tuple(row.domains),
+        None if row.max_age is None else timedelta(seconds=row.max_age),
+        row.created_at,
+        row.disabled_at,
+    )
 
 
 # --- managed by administrators --------------------------------------------------------------------
@@ -91,31 +98,31 @@ def _view(row: OidcProvider) -> ProviderView:
 
 def _checked(
     *, name: str, client_id: str, domains: Sequence[str], max_age: timedelta | None
-) -> tuple[tuple[str, ...], list[Problem]]:
+) -> tuple[tuple[str, ...], list[FieldError]]:
     """The domains as they are kept, and what is wrong with all of it."""
     problems = []
     if not 0 < len(name.strip()) <= 200:
-        problems.append(Problem("name", say("Give a name of at most %(n)s characters.", n=200)))
+        problems.append(FieldError("name", msg("Give a name of at most %(n)s characters.", n=200)))
     if not 0 < len(client_id.strip()) <= 300:
-        problems.append(Problem("client_id", say("Give a client id of at most %(n)s characters.", n=300)))
+        problems.append(FieldError("client_id", msg("Give a client id of at most %(n)s characters.", n=300)))
     keys = [(one, domain_key(one)) for one in domains]
     for typed, key in keys:
         if key is None:
             problems.append(
-                Problem(
-                    "domains", say("“%(domain)s” is not a mail domain like company.example.", domain=typed)
+                FieldError(
+                    "domains", msg("“%(domain)s” is not a mail domain like company.example.", domain=typed)
                 )
             )
     if not domains:
-        problems.append(Problem("domains", say("Give at least one mail domain.")))
+        problems.append(FieldError("domains", msg("Give at least one mail domain.")))
     if max_age is not None and not timedelta(minutes=1) <= max_age <= timedelta(days=30):
-        problems.append(Problem("max_age", say("Give between 1 and 720 hours, or nothing.")))
+        problems.append(FieldError("max_age", msg("Give between 1 and 720 hours, or nothing.")))
     return tuple(dict.fromkeys(key for _, key in keys if key)), problems
 
 
 def add_provider(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     member_id: str | None,
     name: str,
@@ -128,32 +135,39 @@ def add_provider(
 ) -> ProviderView:
     """Let people of a member (None: of the association) sign in with their own company's accounts.
 
-    Raises `Invalid` with every problem, `Conflict` where this client is there already.
+    Raises `ValidationError` with every problem, `Conflict` where this client is there already.
     """
-    require(act, Permission.provider_manage, about=about_of("provider", member_id))
+    require_permission(act, Permission.provider_manage, about=step_up_binding("provider", member_id))
     kept, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
     issuer = issuer.strip()
     problem = discovery.issuer_problem(issuer, loopback=setup.reach.loopback)
     if problem is not None or len(issuer) > 500:
-        problems.append(Problem("issuer", problem or say("At most %(n)s characters.", n=500)))
+        problems.append(FieldError("issuer", problem or msg("At most %(n)s characters.", n=500)))
     if not secret or len(secret) > 1_000:
         problems.append(
-            Problem("secret", say("Give the client secret that the provider gave to the portal."))
+            FieldError("secret", msg("Give the client secret that the provider gave to the portal."))
         )
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     same = sa.select(OidcProvider.id).where(
-        OidcProvider.issuer == issuer, OidcProvider.client_id == client_id.strip(),
+        OidcProvider.issuer == issuer,
+        OidcProvider.client_id == client_id.strip(),
         OidcProvider.member_id == member_id,
-    )  # fmt: skip
+    )
     if session.scalar(same.limit(1)) is not None:
-        raise Conflict(say("This provider is there already, with the same client id."))
+        raise Conflict(msg("This provider is there already, with the same client id."))
     row = OidcProvider(
-        id=new_id(), member_id=member_id, name=name.strip(), issuer=issuer, client_id=client_id.strip(),
-        secret=box(setup.secret_key, "oidc").encrypt(secret.encode()), domains=list(kept),
-        max_age=None if max_age is None else int(max_age.total_seconds()), created_by=act.person_id,
+        id=new_id(),
+        member_id=member_id,
+        name=name.strip(),
+        issuer=issuer,
+        client_id=client_id.strip(),
+        secret=box(setup.secret_key, "oidc").encrypt(secret.encode()),
+        domains=list(kept),
+        max_age=None if max_age is None else int(max_age.total_seconds()),
+        created_by=act.person_id,
         created_at=act.at,
-    )  # fmt: skip
+    )
     session.add(row)
     session.flush()
     log.append(session, act, "identity:provider:added", row.id, {"member": member_id})
@@ -162,7 +176,7 @@ def add_provider(
 
 def change_provider(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     provider_id: str,
     name: str,
@@ -176,12 +190,12 @@ def change_provider(
 
     Its issuer stays: another issuer names other people, so it is another provider.
     """
-    require(act, Permission.provider_manage, about=about_of(provider_id))
+    require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
     kept, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
     if len(secret) > 1_000:
-        problems.append(Problem("secret", say("At most %(n)s characters.", n=1_000)))
+        problems.append(FieldError("secret", msg("At most %(n)s characters.", n=1_000)))
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     row = db.lock(session, OidcProvider, provider_id)
     row.name, row.client_id, row.domains = name.strip(), client_id.strip(), list(kept)
     row.max_age = None if max_age is None else int(max_age.total_seconds())
@@ -192,52 +206,54 @@ def change_provider(
     return _view(row)
 
 
-def disable_provider(session: Session, act: Act, *, provider_id: str) -> int:
+def disable_provider(session: Session, act: Actor, *, provider_id: str) -> int:
     """Let nobody in through it any more. Sessions begun with it end, and their people are told; how many."""
-    require(act, Permission.provider_manage, about=about_of(provider_id))
+    require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
     row = db.lock(session, OidcProvider, provider_id)
     if row.disabled_at is not None:
-        raise Conflict(say("This provider is not in use any more."))
+        raise Conflict(msg("This provider is not in use any more."))
     row.disabled_at = act.at
     session.flush()
     ended = end_sessions_of(session, act, provider_id=provider_id)
     log.append(session, act, "identity:provider:disabled", row.id, {"sessions": ended})
     query = (
-        sa.select(Person).join(OidcIdentity, OidcIdentity.person_id == Person.id)
-        .where(OidcIdentity.provider_id == provider_id, Person.disabled_at.is_(None)).order_by(Person.id)
-    )  # fmt: skip
+        sa.select(Person)
+        .join(OidcIdentity, OidcIdentity.person_id == Person.id)
+        .where(OidcIdentity.provider_id == provider_id, Person.disabled_at.is_(None))
+        .order_by(Person.id)
+    )
     for person in session.scalars(query):
         tell(session, act, person, "disabled", row, f"{row.id}:{act.at.isoformat()}:{person.id}")
     return ended
 
 
-def enable_provider(session: Session, act: Act, *, provider_id: str) -> None:
+def enable_provider(session: Session, act: Actor, *, provider_id: str) -> None:
     """Let its people in again. What was linked is linked still."""
-    require(act, Permission.provider_manage, about=about_of(provider_id))
+    require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
     row = db.lock(session, OidcProvider, provider_id)
     if row.disabled_at is None:
-        raise Conflict(say("This provider is in use already."))
+        raise Conflict(msg("This provider is in use already."))
     row.disabled_at = None
     session.flush()
     log.append(session, act, "identity:provider:enabled", row.id, {})
 
 
-def providers(session: Session, act: Act, *, member_id: str | None) -> tuple[ProviderView, ...]:
+def providers(session: Session, act: Actor, *, member_id: str | None) -> tuple[ProviderView, ...]:
     """The providers of a member (None: of the association), the oldest first."""
-    require(act, Permission.provider_read)
+    require_permission(act, Permission.provider_read)
     query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
     return tuple(_view(row) for row in session.scalars(query))
 
 
-def all_providers(session: Session, act: Act) -> tuple[ProviderView, ...]:
+def all_providers(session: Session, act: Actor) -> tuple[ProviderView, ...]:
     """Every provider, for the command line."""
-    require(act, Permission.provider_read)
+    require_permission(act, Permission.provider_read)
     return tuple(_view(row) for row in session.scalars(sa.select(OidcProvider).order_by(OidcProvider.id)))
 
 
-def provider(session: Session, act: Act, *, provider_id: str) -> ProviderView:
+def provider(session: Session, act: Actor, *, provider_id: str) -> ProviderView:
     """One provider. Raises `NotFound`."""
-    require(act, Permission.provider_read)
+    require_permission(act, Permission.provider_read)
     row = session.get(OidcProvider, provider_id)
     if row is None:
         raise NotFound
@@ -250,7 +266,7 @@ def providers_of(session: Session, member_id: str) -> tuple[ProviderView, ...]:
     return tuple(_view(row) for row in session.scalars(query))
 
 
-def move_providers(session: Session, act: Act, *, member_id: str, into_id: str) -> None:
+def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str) -> None:
     """Two entries of one member become one: its providers go over. What is signed in with them ends.
 
     For `portal.dashboard.member_merge`, after its checks.
@@ -263,7 +279,7 @@ def move_providers(session: Session, act: Act, *, member_id: str, into_id: str) 
     session.flush()
 
 
-def ask_provider(act: Act, *, provider_id: str, setup: Setup) -> Asked:
+def ask_provider(act: Actor, *, provider_id: str, setup: Setup) -> Asked:
     """Ask a provider now what it says of itself, and for its keys. Runs its own transactions."""
     view = db.read(provider, act, provider_id=provider_id)
     try:
@@ -271,45 +287,53 @@ def ask_provider(act: Act, *, provider_id: str, setup: Setup) -> Asked:
         if metadata is None:
             return Asked(None, 0, problems)
         document = discovery.keys_of(metadata, setup.reach)(True)
-    except NotBelieved as error:
+    except OidcError as error:
         return Asked(None, 0, (error.sentence,))
     found = [discovery.usable_keys(document, one) for one in metadata.algorithms]
     number = len({str(sorted(key.items(), key=str)) for keys in found for key in keys})
-    return Asked(metadata, number, () if number else (say("None of its keys can be used."),))
+    return Asked(metadata, number, () if number else (msg("None of its keys can be used."),))
 
 
 # --- for the sign-in ------------------------------------------------------------------------------
 
 
-def tell(session: Session, act: Act, person: Person, what: str, row: OidcProvider, key: str) -> None:
+def tell(session: Session, act: Actor, person: Person, what: str, row: OidcProvider, key: str) -> None:
     """A mail to somebody whose company account was linked, unlinked or put out of use (for this room)."""
     outbox.add(
-        session, act, key=f"oidc:{what}:{key}", to=person.email, language=person.language,
+        session,
+        act,
+        key=f"oidc:{what}:{key}",
+        to=person.email,
+        language=person.language,
         template=f"identity/company_{what}",
-        context={"name": person.name, "provider": row.name, "host": discovery.host_of(row.issuer),
-                 "at": act.at.isoformat()},
-    )  # fmt: skip
+        context={
+            "name": person.name,
+            "provider": row.name,
+            "host": discovery.host_of(row.issuer),
+            "at": act.at.isoformat(),
+        },
+    )
 
 
 def usable(session: Session, provider_id: str, *, lock: bool = False) -> OidcProvider:
-    """The provider's row while it is in use (for this room). Raises `NotFound`, `NotBelieved`."""
+    """The provider's row while it is in use (for this room). Raises `NotFound`, `OidcError`."""
     row = db.lock(session, OidcProvider, provider_id) if lock else session.get(OidcProvider, provider_id)
     if row is None:
         raise NotFound
     if row.disabled_at is not None:
-        raise NotBelieved("provider-disabled")
+        raise OidcError("provider-disabled")
     return row
 
 
-def client_of(session: Session, _act: Act, *, provider_id: str, setup: Setup) -> Client:
-    """What the portal is to this provider. Raises `NotFound`, `NotBelieved`."""
+def client_of(session: Session, _act: Actor, *, provider_id: str, setup: Setup) -> Client:
+    """What the portal is to this provider. Raises `NotFound`, `OidcError`."""
     row = usable(session, provider_id)
     secret = box(setup.secret_key, "oidc").decrypt(row.secret).decode()
     max_age = None if row.max_age is None else timedelta(seconds=row.max_age)
     return Client(row.issuer, row.client_id, secret, setup.redirect_uri(provider_id), max_age)
 
 
-def in_use(session: Session, _act: Act, *, member_ids: Collection[str | None]) -> tuple[ProviderView, ...]:
+def in_use(session: Session, _act: Actor, *, member_ids: Collection[str | None]) -> tuple[ProviderView, ...]:
     """The providers in use of these members (None: of the association). The caller decides who sees them."""
     rows = session.scalars(
         sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
@@ -317,7 +341,7 @@ def in_use(session: Session, _act: Act, *, member_ids: Collection[str | None]) -
     return tuple(_view(row) for row in rows if row.member_id in member_ids)
 
 
-def speaking_for(session: Session, _act: Act, *, address: str) -> tuple[ProviderView, ...]:
+def speaking_for(session: Session, _act: Actor, *, address: str) -> tuple[ProviderView, ...]:
     """The providers in use that speak for the domain of *address*, which may be a domain alone.
 
     Whether there is one is told to anybody. It is a fact about a company, as its own sign-in page tells it
@@ -353,7 +377,7 @@ def provider_of(factors: Sequence[dict[str, object]]) -> str | None:
     return None
 
 
-def end_sessions_of(session: Session, act: Act, *, provider_id: str, person_id: str | None = None) -> int:
+def end_sessions_of(session: Session, act: Actor, *, provider_id: str, person_id: str | None = None) -> int:
     """End the sessions that were begun with a provider (by one person); how many."""
     found = sessions_with(session, provider_id=provider_id, person_id=person_id)
     return sessions.revoke(session, act, SignInSession.id.in_(found)) if found else 0

@@ -9,8 +9,8 @@ from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Invalid, Problem, TooMany
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, RateLimitExceeded, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import AccountForm, FactorForm, PasswordForm, RenameForm
@@ -19,21 +19,28 @@ from portal.identity.views import security as safety_pages
 from portal.identity.views.base import bp, keep_problems
 from portal.notifications import delivery, mailer
 from portal.web.access import route
-from portal.web.context import current_act, keep_token, language, signed_in
+from portal.web.context import current_actor, keep_token, language, signed_in
 from portal.web.jinja.filters import style
-from portal.web.responses import done, waiting
+from portal.web.responses import flash_and_redirect, waiting
 
 
 def _account(
-    form: AccountForm, password_form: PasswordForm, problems: tuple[Problem, ...] = (), status: int = 200
+    form: AccountForm, password_form: PasswordForm, problems: tuple[FieldError, ...] = (), status: int = 200
 ) -> ResponseReturnValue:
-    has = db.read(identity.factors_held, current_act())
+    has = db.read(identity.factors_held, current_actor())
     page = render_template(
-        "identity/account.html", form=form, password_form=password_form, problems=problems,
+        "identity/account.html",
+        form=form,
+        password_form=password_form,
+        problems=problems,
         shortest=passwords.shortest(second_factor=has.has_second),
-        now=datetime.now(UTC), preview=_preview(), has=has, rename=RenameForm(formdata=None),
-        change=FactorForm(formdata=None).binds(signed_in().person_id), **safety_pages.parts(),
-    )  # fmt: skip
+        now=datetime.now(UTC),
+        preview=_preview(),
+        has=has,
+        rename=RenameForm(formdata=None),
+        change=FactorForm(formdata=None).binds(signed_in().person_id),
+        **safety_pages.parts(),
+    )
     return page, status
 
 
@@ -44,13 +51,17 @@ def _preview() -> dict[str, Any]:
         "signoffs/opened",
         who.language,
         {
-            "member": who.member_names, "reader": who.person_name, "revision": 1, "revision_digest": "",
-            "subject": {who.language: say("Subject of the letter").render(who.language)}, "round_id": "",
+            "member": who.member_names,
+            "reader": who.person_name,
+            "revision": 1,
+            "revision_digest": "",
+            "subject": {who.language: msg("Subject of the letter").render(who.language)},
+            "round_id": "",
             "deadline": (datetime.now(UTC) + timedelta(days=14)).replace(minute=0).isoformat(),
         },
         mailer.current(),
         mailer.Reader(look.zone, era=look.era),
-    )  # fmt: skip
+    )
     return {"subject": subject, "parts": text.split("\n\n")[:4]}
 
 
@@ -62,13 +73,16 @@ def account() -> ResponseReturnValue:
         return _account(form, PasswordForm(formdata=None), status=200 if request.method == "GET" else 422)
     try:
         db.run(
-            identity.edit_account, current_act(), name=form.name.data, language=form.language.data,
+            identity.edit_account,
+            current_actor(),
+            name=form.name.data,
+            language=form.language.data,
             preferences=form.preferences,
-        )  # fmt: skip
-    except Invalid as error:
+        )
+    except ValidationError as error:
         return _account(form, PasswordForm(formdata=None), keep_problems(form, error), 422)
     # Told in the language that was just chosen, in which the next page is too.
-    flash(say("Your account has been changed.").render(form.language.data), "done")
+    flash(msg("Your account has been changed.").render(form.language.data), "done")
     return redirect(url_for("identity.account"), 303)
 
 
@@ -81,14 +95,16 @@ def password() -> ResponseReturnValue:
         return _account(details, form, status=422)
     try:
         entered = identity.change_password(
-            current_act(), token=signed_in().token, old=form.old.data, new=form.new.data
+            current_actor(), token=signed_in().token, old=form.old.data, new=form.new.data
         )
-    except TooMany as error:
-        return waiting(_account(details, form, (Problem("", error.sentence),), 429), error)
-    except Invalid as error:
+    except RateLimitExceeded as error:
+        return waiting(_account(details, form, (FieldError("", error.sentence),), 429), error)
+    except ValidationError as error:
         for problem in error.problems:  # what the room calls "password" is the present one here
             name = "old" if problem.where == "password" else "new"
             form[name].errors = [*form[name].errors, problem.sentence.render(language())]
         return _account(details, form, status=422)
     keep_token(entered.token)
-    return done(say("Your password has been changed; other browsers are signed out."), "identity.account")
+    return flash_and_redirect(
+        msg("Your password has been changed; other browsers are signed out."), "identity.account"
+    )

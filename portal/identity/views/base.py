@@ -8,7 +8,7 @@ from flask import (
     Blueprint,
 )
 
-from portal.core.errors import Invalid, Problem
+from portal.core.errors import FieldError, ValidationError
 from portal.web.context import (
     language,
 )
@@ -16,7 +16,7 @@ from portal.web.context import (
 bp = Blueprint("identity", __name__)
 
 
-def keep_problems(form: Any, error: Invalid) -> tuple[Problem, ...]:
+def keep_problems(form: Any, error: ValidationError) -> tuple[FieldError, ...]:
     """Put each problem at its field of *form*; those without a field are returned."""
     rest = []
     for problem in error.problems:

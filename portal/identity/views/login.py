@@ -19,9 +19,16 @@ from flask.typing import ResponseReturnValue
 from flask_login import current_user, login_user, logout_user
 
 from portal import db
-from portal.core.actor import FactorKind, about_typed, system_act
-from portal.core.errors import Forbidden, Invalid, NotFound, Problem, Refused, TooMany
-from portal.core.i18n.messages import say
+from portal.core.actor import FactorKind, about_typed, system_actor
+from portal.core.errors import (
+    FieldError,
+    Forbidden,
+    NotFound,
+    PortalError,
+    RateLimitExceeded,
+    ValidationError,
+)
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import PasskeyForm, SecondForm, SignInForm
@@ -30,7 +37,7 @@ from portal.web.access import public
 from portal.web.context import (
     SignedIn,
     SignInNeeded,
-    current_act,
+    current_actor,
     forget_language,
     keep_token,
     language,
@@ -40,28 +47,38 @@ from portal.web.form_recovery import Kept, kept, readable_path, unsealed
 from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
 from portal.web.parameters import local_path
-from portal.web.responses import done, refused, waiting, wants_json
+from portal.web.responses import flash_and_redirect, refused, waiting, wants_json
 
 
-def enter(entered: identity.Entered, name: str = "", email: str = "") -> None:
+def enter(entered: identity.SessionGrant, name: str = "", email: str = "") -> None:
     """Let this browser be that session from now on; what it held for a stranger is dropped.
 
     The cookie is emptied first, so that a CSRF token planted before sign-in is worth nothing.
     """
     if current_user.is_authenticated:  # who signs in anew ends the session this browser had
-        db.run(identity.sign_out, current_act(), token=signed_in().token)
+        db.run(identity.sign_out, current_actor(), token=signed_in().token)
     session.clear()  # the language too: from now on the person's own choice counts
     forget_language()
     login_user(
         SignedIn(
-            token=entered.token, session_id=entered.session_id, person_id=entered.person_id, person_name=name,
-            email=email, language=entered.language, seat_id=None, member_id=None, member_names=None,
-            roles=frozenset(), factors=(), authority="", seats=0,
+            token=entered.token,
+            session_id=entered.session_id,
+            person_id=entered.person_id,
+            person_name=name,
+            email=email,
+            language=entered.language,
+            seat_id=None,
+            member_id=None,
+            member_names=None,
+            roles=frozenset(),
+            factors=(),
+            authority="",
+            seats=0,
         )
-    )  # fmt: skip
+    )
 
 
-def go_on(entered: identity.Entered, form: Any) -> ResponseReturnValue:
+def go_on(entered: identity.SessionGrant, form: Any) -> ResponseReturnValue:
     """Where a finished sign-in leads: to what was typed before, to a new second factor, or on."""
     enter(entered)
     if again := unsealed(form.kept.data):
@@ -69,7 +86,7 @@ def go_on(entered: identity.Entered, form: Any) -> ResponseReturnValue:
     target = local_path(form.next.data) or url_for("desk.home")
     view = db.read(
         lambda session, act: identity.load_session(session, entered.token, act.at),
-        system_act(datetime.now(UTC)),
+        system_actor(datetime.now(UTC)),
     )
     if view is not None and any(one.kind is FactorKind.recovery for one in view.factors):
         target = url_for("identity.second_factor", next=target)
@@ -85,8 +102,8 @@ def sign_in() -> ResponseReturnValue:
     refusal = None
     if form.validate_on_submit():
         try:
-            entered = identity.sign_in(current_act(), email=form.email.data, password=form.password.data)
-        except (Forbidden, TooMany) as error:
+            entered = identity.sign_in(current_actor(), email=form.email.data, password=form.password.data)
+        except (Forbidden, RateLimitExceeded) as error:
             refusal = error
         else:
             if isinstance(entered, identity.SecondStep):
@@ -99,44 +116,54 @@ def sign_in() -> ResponseReturnValue:
 
 
 def _sign_in_page(
-    form: SignInForm, refusal: Refused | None = None, problems: tuple[Problem, ...] = ()
+    form: SignInForm, refusal: PortalError | None = None, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     again = unsealed(form.kept.data)
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
     page = render_template(
-        "identity/again.html" if again else "identity/sign_in.html", form=form, passkey=passkey,
-        refusal=refusal, kept=again, problems=problems, place=identity.here(),
-    )  # fmt: skip
-    status = 429 if isinstance(refusal, TooMany) else 422 if request.method == "POST" else 200
+        "identity/again.html" if again else "identity/sign_in.html",
+        form=form,
+        passkey=passkey,
+        refusal=refusal,
+        kept=again,
+        problems=problems,
+        place=identity.here(),
+    )
+    status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
     return waiting((page, status), refusal)
 
 
 # --- the second step ------------------------------------------------------------------------------------
 
 
-def _second_page(form: SecondForm, asked: identity.SecondStep, refusal: Refused | None = None) -> str:
+def _second_page(form: SecondForm, asked: identity.SecondStep, refusal: PortalError | None = None) -> str:
     return render_template(
-        "identity/second.html", form=form, asked=asked, refusal=refusal, action=url_for("identity.second"),
-        wanted="second-step", place=identity.here(),
-    )  # fmt: skip
+        "identity/second.html",
+        form=form,
+        asked=asked,
+        refusal=refusal,
+        action=url_for("identity.second"),
+        wanted="second-step",
+        place=identity.here(),
+    )
 
 
 @public(bp, "/sign-in/second", methods=["POST"])
 def second() -> ResponseReturnValue:
     """The second factor of a sign-in whose password was right. Until then there is no session."""
-    form, act, refusal = SecondForm(), current_act(), None
+    form, act, refusal = SecondForm(), current_actor(), None
     token = form.step.data or ""
     if form.validate():
         try:
             return go_on(identity.take_second_step(act, token=token, answer=answer_of(form)), form)
-        except (Invalid, TooMany) as error:
+        except (ValidationError, RateLimitExceeded) as error:
             refusal = told(form, error)
         except Forbidden as error:
             return _sign_in_page(_begin_again(form), error)
     asked = db.read(identity.look_second_step, act, token=token)
     if asked is None:
         return _sign_in_page(_begin_again(form))
-    status = 429 if isinstance(refusal, TooMany) else 422
+    status = 429 if isinstance(refusal, RateLimitExceeded) else 422
     return waiting((_second_page(form, asked, refusal), status), refusal)
 
 
@@ -149,9 +176,9 @@ def answer_of(form: SecondForm) -> identity.Answer:
     return identity.Answer(code=form.code.data or form.recovery.data or "", passkey=form.passkey.data or "")
 
 
-def told(form: SecondForm, error: Refused) -> Refused | None:
+def told(form: SecondForm, error: PortalError) -> PortalError | None:
     """Put what is wrong at the field in which it was typed; what has no field is returned."""
-    if not isinstance(error, Invalid):
+    if not isinstance(error, ValidationError):
         return error
     where = (
         "passkey"
@@ -174,16 +201,18 @@ def passkey() -> ResponseReturnValue:
     if not form.validate():
         return _sign_in_page(_begin_again(form))
     try:
-        entered = identity.sign_in_with_passkey(current_act(), answer=form.passkey.data or "")
-    except (Invalid, NotFound) as error:
-        return _sign_in_page(_begin_again(form), None, error.problems if isinstance(error, Invalid) else ())
+        entered = identity.sign_in_with_passkey(current_actor(), answer=form.passkey.data or "")
+    except (ValidationError, NotFound) as error:
+        return _sign_in_page(
+            _begin_again(form), None, error.problems if isinstance(error, ValidationError) else ()
+        )
     return go_on(entered, form)
 
 
 @public(bp, "/passkeys/options", methods=["POST"])
 def passkey_options() -> ResponseReturnValue:
     """What the browser is to do with a passkey, for one purpose; its script asks for it before it does it."""
-    wanted, act = request.form.get("for", ""), current_act()
+    wanted, act = request.form.get("for", ""), current_actor()
     identity.count_ask(act)
     if wanted == "sign-in":
         text = db.run(identity.ask, act, purpose=identity.SIGN_IN)
@@ -197,7 +226,7 @@ def passkey_options() -> ResponseReturnValue:
 
 
 def _own_options(wanted: str) -> str:
-    who, act = signed_in(), current_act()
+    who, act = signed_in(), current_actor()
     if wanted == "new":
         return db.run(identity.ask_for_new_passkey, act, session_id=who.session_id)
     if wanted == "strengthen":
@@ -223,17 +252,22 @@ def sign_in_needed(error: SignInNeeded) -> ResponseReturnValue:
     form = SignInForm(formdata=None, next=readable_path(), kept=found.sealed())
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
     page = render_template(
-        "identity/again.html", form=form, passkey=passkey, kept=found, refusal=error, problems=(),
+        "identity/again.html",
+        form=form,
+        passkey=passkey,
+        kept=found,
+        refusal=error,
+        problems=(),
         place=identity.here(),
-    )  # fmt: skip
+    )
     return page, 401
 
 
-def offer_again(again: Kept, entered: identity.Entered) -> ResponseReturnValue:
+def offer_again(again: Kept, entered: identity.SessionGrant) -> ResponseReturnValue:
     """Signed in again: show what was kept, for one press of a button. Nothing is sent by itself."""
     seat_id = dict(again.fields).get(SEAT_FIELD)
     if seat_id:
-        act = replace(current_act(), person_id=entered.person_id)
+        act = replace(current_actor(), person_id=entered.person_id)
         if token := get_hooks().resume_seat(act, entered.session_id, seat_id):
             keep_token(token)
     g.pop("_login_user", None)  # read afresh, with the seat
@@ -249,9 +283,9 @@ def sign_out() -> ResponseReturnValue:
     """End this session."""
     shown = language() if current_user.is_authenticated else session.get("language")
     if current_user.is_authenticated:
-        db.run(identity.sign_out, current_act(), token=signed_in().token)
+        db.run(identity.sign_out, current_actor(), token=signed_in().token)
         logout_user()
     session.clear()
     if shown:
         session["language"] = shown  # the sign-in page is for the same eyes
-    return done(say("You have signed out."), "identity.sign_in")
+    return flash_and_redirect(msg("You have signed out."), "identity.sign_in")

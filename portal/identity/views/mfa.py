@@ -10,9 +10,17 @@ from flask.typing import ResponseReturnValue
 from markupsafe import Markup
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, Refused, TooMany
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor
+from portal.core.errors import (
+    Conflict,
+    FieldError,
+    NotFound,
+    PortalError,
+    ProofNeeded,
+    RateLimitExceeded,
+    ValidationError,
+)
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import FactorForm, RenameForm, SecondForm, SetUpForm
@@ -20,24 +28,29 @@ from portal.identity.mfa import totp
 from portal.identity.views.base import bp, keep_problems
 from portal.identity.views.login import answer_of, offer_again, told
 from portal.web.access import public, route
-from portal.web.context import SecondFactorNeeded, current_act, keep_token, signed_in
+from portal.web.context import SecondFactorNeeded, current_actor, keep_token, signed_in
 from portal.web.form_recovery import Kept, kept, readable_path, unsealed
 from portal.web.hooks import get_hooks
 from portal.web.local_access import is_demo_available
 from portal.web.parameters import local_path
-from portal.web.responses import as_file, done, refused, wants_json
+from portal.web.responses import as_file, flash_and_redirect, refused, wants_json
 
 _DEVICES = {
-    "iPhone": "iPhone", "iPad": "iPad", "Android": "Android", "Macintosh": "Mac", "Windows": "Windows",
-    "CrOS": "Chromebook", "Linux": "Linux",
-}  # fmt: skip
+    "iPhone": "iPhone",
+    "iPad": "iPad",
+    "Android": "Android",
+    "Macintosh": "Mac",
+    "Windows": "Windows",
+    "CrOS": "Chromebook",
+    "Linux": "Linux",
+}
 """What a browser says of its device, and how people call it."""
 
 
 @route(bp, "/account/second-factor", Permission.factor_change, methods=["GET", "POST"])
 def second_factor() -> ResponseReturnValue:
     """Set up a second factor; or give the one that there is, in a session that was begun without."""
-    has = db.read(identity.factors_held, current_act())
+    has = db.read(identity.factors_held, current_actor())
     form: SecondForm | SetUpForm
     if has.has_second and not signed_in().is_strong:
         form = SecondForm(next=request.args.get("next", ""))
@@ -52,12 +65,12 @@ def second_factor_needed(error: SecondFactorNeeded) -> ResponseReturnValue:
     found = kept()
     if wants_json() or found is None:
         return refused(error)
-    has = db.read(identity.factors_held, current_act())
+    has = db.read(identity.factors_held, current_actor())
     given: dict[str, Any] = {"formdata": None, "next": readable_path(), "kept": found.sealed()}
     if has.has_second:
         return _give_page(SecondForm(**given), has, error), 403
     form = SetUpForm(**given).binds(signed_in().person_id)
-    return _set_up_page(form, has, identity.offer(current_act(), recovery=True), error), 403
+    return _set_up_page(form, has, identity.offer(current_actor(), recovery=True), error), 403
 
 
 def _onwards(form: Any, token: str) -> ResponseReturnValue:
@@ -65,7 +78,7 @@ def _onwards(form: Any, token: str) -> ResponseReturnValue:
     keep_token(token)
     who = signed_in()
     if again := unsealed(form.kept.data):
-        return offer_again(again, identity.Entered(token, who.session_id, who.person_id, who.language))
+        return offer_again(again, identity.SessionGrant(token, who.session_id, who.person_id, who.language))
     return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
 
 
@@ -73,40 +86,46 @@ def _onwards(form: Any, token: str) -> ResponseReturnValue:
 
 
 def _give(form: SecondForm, has: identity.Factors) -> ResponseReturnValue:
-    refusal: Refused | None = None
+    refusal: PortalError | None = None
     if form.validate_on_submit():
         try:
-            entered = identity.strengthen(current_act(), token=signed_in().token, answer=answer_of(form))
-        except (Invalid, TooMany) as error:
+            entered = identity.strengthen(current_actor(), token=signed_in().token, answer=answer_of(form))
+        except (ValidationError, RateLimitExceeded) as error:
             refusal = told(form, error)
         else:
             return _onwards(form, entered.token)
-    status = 429 if isinstance(refusal, TooMany) else 422 if request.method == "POST" else 200
+    status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
     return _give_page(form, has, refusal), status
 
 
-def _give_page(form: SecondForm, has: identity.Factors, refusal: Refused | None) -> str:
+def _give_page(form: SecondForm, has: identity.Factors, refusal: PortalError | None) -> str:
     asked = identity.SecondStep("", bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
     return render_template(
-        "identity/second.html", form=form, asked=asked, refusal=refusal, wanted="strengthen",
-        action=url_for("identity.second_factor"), kept=unsealed(form.kept.data), place=identity.here(),
-    )  # fmt: skip
+        "identity/second.html",
+        form=form,
+        asked=asked,
+        refusal=refusal,
+        wanted="strengthen",
+        action=url_for("identity.second_factor"),
+        kept=unsealed(form.kept.data),
+        place=identity.here(),
+    )
 
 
 # --- setting it up --------------------------------------------------------------------------------------
 
 
 def _set_up(form: SetUpForm, has: identity.Factors) -> ResponseReturnValue:
-    act = current_act()
+    act = current_actor()
     offer = identity.offered(act, form.sealed.data or "")
-    refusal: Refused | None = None
-    problems: tuple[Problem, ...] = ()
+    refusal: PortalError | None = None
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             return _onwards(form, _kept_token(form, offer))
-        except Invalid as error:
+        except ValidationError as error:
             problems = keep_problems(form, error)
-        except (Conflict, ProofNeeded, TooMany) as error:
+        except (Conflict, ProofNeeded, RateLimitExceeded) as error:
             refusal = error
     offer = offer or identity.offer(act, recovery=not has.recovery_left)
     page = _set_up_page(form, has, offer, refusal, problems)
@@ -116,20 +135,24 @@ def _set_up(form: SetUpForm, has: identity.Factors) -> ResponseReturnValue:
 def _kept_token(form: SetUpForm, offer: identity.Offer | None) -> str:
     """Keep what the form brings; the session's new token."""
     if offer is None:
-        raise Conflict(say("This page was open for too long. Scan the new square below."))
+        raise Conflict(msg("This page was open for too long. Scan the new square below."))
     if not form.new_passkey.data and not form.new_code.data:
-        raise Invalid([Problem("new_code", say("Type the 6 digits that the app shows now."))])
+        raise ValidationError([FieldError("new_code", msg("Type the 6 digits that the app shows now."))])
     act = form.prove()
     token = signed_in().token
     if form.new_passkey.data:
         return db.run(
-            identity.add_passkey, act, token=token, answer=form.new_passkey.data, name=device(act),
+            identity.add_passkey,
+            act,
+            token=token,
+            answer=form.new_passkey.data,
+            name=device(act),
             recovery=offer.recovery,
-        ).token  # fmt: skip
+        ).token
     return db.run(identity.set_up_app, act, token=token, offer=offer, code=form.new_code.data).token
 
 
-def device(act: Act) -> str:
+def device(act: Actor) -> str:
     """By what a new passkey is known at first: the kind of device that its browser says it runs on."""
     return next((name for mark, name in _DEVICES.items() if mark in (act.user_agent or "")), "Passkey")
 
@@ -138,25 +161,33 @@ def _set_up_page(
     form: SetUpForm,
     has: identity.Factors,
     offer: identity.Offer,
-    refusal: Refused | None,
-    problems: tuple[Problem, ...] = (),
+    refusal: PortalError | None,
+    problems: tuple[FieldError, ...] = (),
 ) -> str:
     again: Kept | None = unsealed(form.kept.data)
     form.sealed.data = offer.sealed
-    square = Markup(totp.square(identity.app_address(current_act(), offer, signed_in().email)))  # noqa: S704
+    square = Markup(totp.square(identity.app_address(current_actor(), offer, signed_in().email)))  # noqa: S704
     return render_template(
-        "identity/second_factor.html", form=form, has=has, offer=offer, square=square, refusal=refusal,
-        problems=problems, kept=again, place=identity.here(), secret=totp.grouped(offer.secret),
-    )  # fmt: skip
+        "identity/second_factor.html",
+        form=form,
+        has=has,
+        offer=offer,
+        square=square,
+        refusal=refusal,
+        problems=problems,
+        kept=again,
+        place=identity.here(),
+        secret=totp.grouped(offer.secret),
+    )
 
 
 @route(bp, "/account/recovery-codes/text", Permission.factor_change, methods=["POST"])
 def recovery_text() -> ResponseReturnValue:
     """The recovery codes of the page that is open, as a text file. Stores nothing."""
-    offer = identity.offered(current_act(), request.form.get("sealed", ""))
+    offer = identity.offered(current_actor(), request.form.get("sealed", ""))
     if offer is None or not offer.recovery:
-        raise Conflict(say("This page was open for too long. Make new recovery codes."))
-    head = say("Recovery codes for %(email)s. Each works once.", email=signed_in().email)
+        raise Conflict(msg("This page was open for too long. Make new recovery codes."))
+    head = msg("Recovery codes for %(email)s. Each works once.", email=signed_in().email)
     text = "\r\n".join([head.render(signed_in().language), "", *offer.recovery, ""])
     headers = {"Content-Disposition": as_file("rensho-recovery-codes.txt")}
     return Response(text, mimetype="text/plain", headers=headers)
@@ -165,15 +196,15 @@ def recovery_text() -> ResponseReturnValue:
 # --- the account page -----------------------------------------------------------------------------------
 
 
-def _changed(sentence: Sentence) -> ResponseReturnValue:
-    return done(sentence, "identity.account")
+def _changed(sentence: LazyMessage) -> ResponseReturnValue:
+    return flash_and_redirect(sentence, "identity.account")
 
 
-def _proved() -> Act:
+def _proved() -> Actor:
     """The act with the proof that the form brings, for a change of one's factors."""
     form = FactorForm().binds(signed_in().person_id)
     if not form.validate():
-        raise Conflict(say("The form was not complete. Load the page again."))
+        raise Conflict(msg("The form was not complete. Load the page again."))
     return form.prove()
 
 
@@ -188,8 +219,8 @@ def rename_passkey(passkey_id: str) -> ResponseReturnValue:
     form = RenameForm()
     if not _is_id(passkey_id):
         raise NotFound
-    db.run(identity.rename_passkey, current_act(), passkey_id=passkey_id, name=form.name.data or "")
-    return _changed(say("The passkey has its new name."))
+    db.run(identity.rename_passkey, current_actor(), passkey_id=passkey_id, name=form.name.data or "")
+    return _changed(msg("The passkey has its new name."))
 
 
 @route(bp, "/account/passkeys/<passkey_id>/remove", Permission.factor_change, methods=["POST"])
@@ -201,7 +232,7 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
     db.run(
         identity.remove_passkey, act, passkey_id=passkey_id, session_id=signed_in().session_id, needed=needed
     )
-    return _changed(say("The passkey is removed; your other browsers are signed out."))
+    return _changed(msg("The passkey is removed; your other browsers are signed out."))
 
 
 @route(bp, "/account/app/remove", Permission.factor_change, methods=["POST"])
@@ -209,7 +240,7 @@ def remove_app() -> ResponseReturnValue:
     """Take the authenticator app away."""
     act, needed = _proved(), _needed()
     db.run(identity.remove_app, act, session_id=signed_in().session_id, needed=needed)
-    return _changed(say("The authenticator app is removed; your other browsers are signed out."))
+    return _changed(msg("The authenticator app is removed; your other browsers are signed out."))
 
 
 @route(bp, "/account/recovery-codes", Permission.factor_change, methods=["POST"])
@@ -224,7 +255,7 @@ def authenticator() -> ResponseReturnValue:
     """The codes that the phones of the demonstration's people would show; nowhere else."""
     if not is_demo_available():
         raise NotFound
-    act = current_act()
+    act = current_actor()
     return render_template(
         "identity/authenticator.html",
         shown=db.read(identity.codes_of_now, act),

@@ -13,18 +13,26 @@ from wtforms import PasswordField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
-from portal.core.actor import Act, FactorKind
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, ProofNeeded, Refused, TooMany
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, FactorKind
+from portal.core.errors import (
+    Conflict,
+    FieldError,
+    NotFound,
+    PortalError,
+    ProofNeeded,
+    RateLimitExceeded,
+    ValidationError,
+)
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import rate_limits
 from portal.identity import service as identity
 from portal.identity.views.base import bp, keep_problems
 from portal.web.access import public, route
-from portal.web.context import current_act, keep_token, signed_in
-from portal.web.forms import Form, ProofForm
+from portal.web.context import current_actor, keep_token, signed_in
+from portal.web.forms import Form, StepUpForm
 from portal.web.hooks import get_hooks
-from portal.web.responses import done, waiting
+from portal.web.responses import flash_and_redirect, waiting
 
 Found = TypeVar("Found")
 _ADDRESS = {"autocomplete": "username", "type": "email", "inputmode": "email"}
@@ -44,13 +52,13 @@ class ResetForm(Form):
     )
 
 
-class EndSessionForm(ProofForm):
+class EndSessionForm(StepUpForm):
     """The question whether another browser is to be signed out."""
 
     permission = Permission.session_end
 
 
-class AddressForm(ProofForm):
+class AddressForm(StepUpForm):
     """Another e-mail address."""
 
     email = StringField(
@@ -61,8 +69,12 @@ class AddressForm(ProofForm):
     permission = Permission.email_change
 
 
-def _problems(form: Form, error: Refused) -> tuple[Problem, ...]:
-    return keep_problems(form, error) if isinstance(error, Invalid) else (Problem("", error.sentence),)
+def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
+    return (
+        keep_problems(form, error)
+        if isinstance(error, ValidationError)
+        else (FieldError("", error.sentence),)
+    )
 
 
 # --- a forgotten password -------------------------------------------------------------------------
@@ -72,12 +84,12 @@ def _problems(form: Form, error: Refused) -> tuple[Problem, ...]:
 def ask_reset() -> ResponseReturnValue:
     """Ask for a link by which another password can be set. The answer is the same for every address."""
     form = AskForm()
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     refusal = None
     if form.validate_on_submit():
         try:
-            identity.ask_for_reset(current_act(), email=form.email.data)
-        except (Invalid, TooMany) as error:
+            identity.ask_for_reset(current_actor(), email=form.email.data)
+        except (ValidationError, RateLimitExceeded) as error:
             problems, refusal = _problems(form, error), error
         else:
             return redirect(url_for("identity.reset_sent"), 303)
@@ -95,29 +107,31 @@ def reset_sent() -> ResponseReturnValue:
 @public(bp, "/reset/<token>", methods=["GET", "POST"])
 def reset(token: str) -> ResponseReturnValue:
     """Set another password by the link of a mail. Looking changes nothing, for mail scanners look."""
-    act = current_act()
+    act = current_actor()
     view = _by_link(act, token)
     form = ResetForm()
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             identity.reset(act, token=token, new=form.new.data)
-        except Invalid as error:
+        except ValidationError as error:
             problems = _problems(form, error)
         else:
-            return done(say("Your password has been changed. Sign in with it."), "identity.sign_in")
+            return flash_and_redirect(
+                msg("Your password has been changed. Sign in with it."), "identity.sign_in"
+            )
     page = render_template(
         "identity/reset.html", form=form, problems=problems, person=view, shortest=view.shortest
     )
     return secretive((page, 422 if request.method == "POST" else 200))
 
 
-def _by_link(act: Act, token: str) -> identity.ResetView:
+def _by_link(act: Actor, token: str) -> identity.ResetView:
     """Whose password the link sets."""
     return behind_link(act, identity.read_reset, token)
 
 
-def behind_link(act: Act, read: Callable[..., Found], token: str) -> Found:
+def behind_link(act: Actor, read: Callable[..., Found], token: str) -> Found:
     """What *read* finds behind a mailed link. Links that are none are counted, so that nobody tries many."""
     limits = rate_limits.limits("link", act)
     db.read(rate_limits.check, act, limits=limits)
@@ -143,7 +157,7 @@ def secretive(answer: ResponseReturnValue) -> Response:
 
 def parts() -> dict[str, Any]:
     """What these pages add to the page of the account."""
-    act = current_act()
+    act = current_actor()
     sessions = db.read(identity.list_sessions, act)
     return {
         "sessions": sessions,
@@ -156,12 +170,12 @@ def parts() -> dict[str, Any]:
     }
 
 
-FACTOR_WORDS: dict[FactorKind, Sentence] = {
-    FactorKind.password: say("Password"),
-    FactorKind.passkey: say("Passkey"),
-    FactorKind.totp: say("Authenticator app"),
-    FactorKind.recovery: say("Recovery code"),
-    FactorKind.oidc: say("Company’s account"),
+FACTOR_WORDS: dict[FactorKind, LazyMessage] = {
+    FactorKind.password: msg("Password"),
+    FactorKind.passkey: msg("Passkey"),
+    FactorKind.totp: msg("Authenticator app"),
+    FactorKind.recovery: msg("Recovery code"),
+    FactorKind.oidc: msg("Company’s account"),
 }
 """With what a session was begun."""
 
@@ -170,12 +184,12 @@ FACTOR_WORDS: dict[FactorKind, Sentence] = {
 def end_session(session_id: str) -> ResponseReturnValue:
     """End one of one's own sessions; for another than this one it takes a proof."""
     if session_id == signed_in().session_id:
-        db.run(identity.sign_out, current_act(), token=signed_in().token)
+        db.run(identity.sign_out, current_actor(), token=signed_in().token)
         logout_user()
-        return done(say("You have signed out."), "identity.sign_in")
+        return flash_and_redirect(msg("You have signed out."), "identity.sign_in")
     act = EndSessionForm().binds(session_id).prove()
     db.run(identity.revoke_session, act, session_id=session_id)
-    return done(say("That browser is signed out."), "identity.account")
+    return flash_and_redirect(msg("That browser is signed out."), "identity.account")
 
 
 @route(bp, "/account/sessions/end", Permission.own_account_use, methods=["POST"])
@@ -183,7 +197,7 @@ def end_others() -> ResponseReturnValue:
     """End all of one's own sessions but this one."""
     act = EndSessionForm().binds(identity.OTHERS).prove()
     db.run(identity.revoke_others, act, but=signed_in().session_id)
-    return done(say("All your other browsers are signed out."), "identity.account")
+    return flash_and_redirect(msg("All your other browsers are signed out."), "identity.account")
 
 
 # --- another address ------------------------------------------------------------------------------
@@ -193,15 +207,17 @@ def end_others() -> ResponseReturnValue:
 def address() -> ResponseReturnValue:
     """Have a link sent to another address, which then becomes that of the account."""
     form = AddressForm().binds(signed_in().person_id)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     refusal = None
     if form.validate_on_submit():
         try:
             db.run(identity.ask_for_address, form.prove(), email=form.email.data)
-        except (Invalid, ProofNeeded, TooMany) as error:
+        except (ValidationError, ProofNeeded, RateLimitExceeded) as error:
             problems, refusal = _problems(form, error), error
         else:
-            return done(say("Open the link that was mailed to the new address."), "identity.account")
+            return flash_and_redirect(
+                msg("Open the link that was mailed to the new address."), "identity.account"
+            )
     page = render_template("identity/address.html", form=form, problems=problems)
     return waiting((page, 422 if request.method == "POST" else 200), refusal)
 
@@ -209,10 +225,10 @@ def address() -> ResponseReturnValue:
 @route(bp, "/account/email/<token>", Permission.own_account_use, methods=["GET", "POST"])
 def new_address(token: str) -> ResponseReturnValue:
     """Take the new address, by the link that was mailed to it. Looking changes nothing."""
-    act = current_act()
+    act = current_actor()
     email = db.read(identity.read_new_address, act, token=token)
     form = Form()
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             entered = db.run(identity.change_address, act, token=token, session_token=signed_in().token)
@@ -220,7 +236,7 @@ def new_address(token: str) -> ResponseReturnValue:
             problems = _problems(form, error)
         else:
             keep_token(entered.token)
-            return done(say("Your e-mail address has been changed."), "identity.account")
+            return flash_and_redirect(msg("Your e-mail address has been changed."), "identity.account")
     page = render_template(
         "identity/new_address.html", form=form, problems=problems, email=email, token=token
     )
@@ -230,22 +246,22 @@ def new_address(token: str) -> ResponseReturnValue:
 # --- what happened --------------------------------------------------------------------------------
 
 _KIND = identity.EventKind
-EVENT_WORDS: dict[identity.EventKind, Sentence] = {
-    _KIND.signed_in: say("A browser signed in"),
-    _KIND.failed: say("A sign-in failed"),
-    _KIND.second_failed: say("The password was right, the second factor was not"),
-    _KIND.password_changed: say("The password was changed"),
-    _KIND.reset_asked: say("A link to set another password was asked for"),
-    _KIND.password_reset: say("The password was changed by a mailed link"),
-    _KIND.email_asked: say("Another e-mail address was asked for"),
-    _KIND.email_changed: say("The e-mail address was changed"),
-    _KIND.sessions_ended: say("Browsers were signed out"),
-    _KIND.disabled: say("The account was disabled"),
-    _KIND.enabled: say("The account was enabled again"),
-    _KIND.factors_forgotten: say("The second factors were taken away, because they were lost"),
-    _KIND.seat_given: say("A seat was given"),
-    _KIND.seat_changed: say("A seat was changed"),
-    _KIND.seat_ended: say("A seat ended"),
+EVENT_WORDS: dict[identity.EventKind, LazyMessage] = {
+    _KIND.signed_in: msg("A browser signed in"),
+    _KIND.failed: msg("A sign-in failed"),
+    _KIND.second_failed: msg("The password was right, the second factor was not"),
+    _KIND.password_changed: msg("The password was changed"),
+    _KIND.reset_asked: msg("A link to set another password was asked for"),
+    _KIND.password_reset: msg("The password was changed by a mailed link"),
+    _KIND.email_asked: msg("Another e-mail address was asked for"),
+    _KIND.email_changed: msg("The e-mail address was changed"),
+    _KIND.sessions_ended: msg("Browsers were signed out"),
+    _KIND.disabled: msg("The account was disabled"),
+    _KIND.enabled: msg("The account was enabled again"),
+    _KIND.factors_forgotten: msg("The second factors were taken away, because they were lost"),
+    _KIND.seat_given: msg("A seat was given"),
+    _KIND.seat_changed: msg("A seat was changed"),
+    _KIND.seat_ended: msg("A seat ended"),
 }
 
 
@@ -253,6 +269,8 @@ EVENT_WORDS: dict[identity.EventKind, Sentence] = {
 def account_events() -> ResponseReturnValue:
     """What happened with one's own account, as far as it is kept."""
     return render_template(
-        "identity/events.html", events=db.read(identity.account_events, current_act()),
-        event_words=EVENT_WORDS, days=get_hooks().read_retention_period("account_events").days,
-    )  # fmt: skip
+        "identity/events.html",
+        events=db.read(identity.account_events, current_actor()),
+        event_words=EVENT_WORDS,
+        days=get_hooks().read_retention_period("account_events").days,
+    )

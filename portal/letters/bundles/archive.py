@@ -13,53 +13,53 @@ from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 LANGUAGES: Final = ("en", "ja")
 README: Final = "README.txt"
 _EARLIEST: Final = 1980
 _NOT_IN_NAMES = re.compile(r"[^A-Za-z0-9._-]+|\.{2,}")
 
-FOLDERS: Final[Mapping[str, Sentence]] = {
-    "public": say(
+FOLDERS: Final[Mapping[str, LazyMessage]] = {
+    "public": msg(
         "The public edition: names only those who agreed to be named publicly. It may be passed on to anyone."
     ),
-    "addressee": say("The addressee edition: for the addressee alone. Do not pass it on to others."),
-    "exhibits": say("The exhibits that the letter encloses, as they were captured."),
-    "own": say("Your company’s receipt: what it approved, and the proof that the log has its answer."),
-    "checking": say("What anyone needs to check either edition without the portal."),
-    "association": say(
+    "addressee": msg("The addressee edition: for the addressee alone. Do not pass it on to others."),
+    "exhibits": msg("The exhibits that the letter encloses, as they were captured."),
+    "own": msg("Your company’s receipt: what it approved, and the proof that the log has its answer."),
+    "checking": msg("What anyone needs to check either edition without the portal."),
+    "association": msg(
         "For the association’s own files, and a court’s: who approved what and when, and the exhibits. "
         "Never pass it on: it names members that asked not to be named."
     ),
 }
-FILES: Final[tuple[tuple[str, Sentence], ...]] = (
-    (r".*/letter\.[a-z]+\.pdf", say("the sealed letter, with the record and the schedule of works embedded")),
+FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
+    (r".*/letter\.[a-z]+\.pdf", msg("the sealed letter, with the record and the schedule of works embedded")),
     (
         r".*/letter\.[a-z]+\.archival\.pdf",
-        say("the same letter with what its seal can be checked with in later years"),
+        msg("the same letter with what its seal can be checked with in later years"),
     ),
     (
         r"checking/letter\.archival\.tlog-proof",
-        say("the proof that the log has an entry about the archival copies"),
+        msg("the proof that the log has an entry about the archival copies"),
     ),
-    (r".*/record\.[a-z]+\.json", say("what this edition says, for programs (rensho/letter/1)")),
-    (r".*/schedule\.[a-z]+\.csv", say("the works of this edition")),
-    (r".*/schedule\.[a-z]+\.xlsx", say("the same for a spreadsheet; only the CSV file is sealed")),
-    (r"checking/letter\.tlog-proof", say("the proof that the log has an entry about these very files")),
-    (r"checking/seal\.pem", say("the certificate of the association’s seal")),
-    (r"checking/log\.vkey", say("the key of the association’s log")),
+    (r".*/record\.[a-z]+\.json", msg("what this edition says, for programs (rensho/letter/1)")),
+    (r".*/schedule\.[a-z]+\.csv", msg("the works of this edition")),
+    (r".*/schedule\.[a-z]+\.xlsx", msg("the same for a spreadsheet; only the CSV file is sealed")),
+    (r"checking/letter\.tlog-proof", msg("the proof that the log has an entry about these very files")),
+    (r"checking/seal\.pem", msg("the certificate of the association’s seal")),
+    (r"checking/log\.vkey", msg("the key of the association’s log")),
     (
         r"checking/log\.now\.vkey",
-        say("the log’s key of today, for checkpoint.txt and the proof of the archival copies"),
+        msg("the log’s key of today, for checkpoint.txt and the proof of the archival copies"),
     ),
-    (r"checking/checkpoint\.txt", say("the log as it was signed when this bundle was made")),
-    (r"association/record\.full\.json", say("the full record, to which both editions are committed")),
-    (r"association/certificate\.pdf", say("the certificate of approval")),
-    (r"association/receipts/.*", say("the receipt of a member’s sign-off")),
-    (r"(association/)?exhibits/.*", say("an exhibit, as it was captured")),
-    (r"own/receipt\.pdf", say("the receipt on paper, with the file beside it embedded")),
-    (r"own/receipt(\.proof)?\.json", say("the receipt for programs: rensho verify-receipt reads it")),
+    (r"checking/checkpoint\.txt", msg("the log as it was signed when this bundle was made")),
+    (r"association/record\.full\.json", msg("the full record, to which both editions are committed")),
+    (r"association/certificate\.pdf", msg("the certificate of approval")),
+    (r"association/receipts/.*", msg("the receipt of a member’s sign-off")),
+    (r"(association/)?exhibits/.*", msg("an exhibit, as it was captured")),
+    (r"own/receipt\.pdf", msg("the receipt on paper, with the file beside it embedded")),
+    (r"own/receipt(\.proof)?\.json", msg("the receipt for programs: rensho verify-receipt reads it")),
 )  # fmt: skip
 
 
@@ -81,10 +81,10 @@ def readme(reference: str, digests: Mapping[str, str], *, rehearsal: bool) -> by
 
 
 def _in_language(reference: str, digests: Mapping[str, str], language: str, *, rehearsal: bool) -> str:
-    def said(sentence: Sentence) -> str:
+    def said(sentence: LazyMessage) -> str:
         return sentence.render(language)
 
-    lines = [said(say("Everything about the letter %(reference)s", reference=reference)), ""]
+    lines = [said(msg("Everything about the letter %(reference)s", reference=reference)), ""]
     if rehearsal:
         lines += ["予行 / REHEARSAL", ""]
     for folder, what in FOLDERS.items():
@@ -93,30 +93,30 @@ def _in_language(reference: str, digests: Mapping[str, str], language: str, *, r
             lines += [f"{folder}/", f"  {said(what)}"]
             lines += [f"    {path}\n      {said(_what(path))}\n      {digests[path]}" for path in paths]
             lines.append("")
-    lines += [said(say("How to check a letter")), ""]
+    lines += [said(msg("How to check a letter")), ""]
     lines += [f"  {number}. {said(step)}" for number, step in enumerate(_STEPS, start=1)]
     return "\n".join(lines) + "\n"
 
 
-def _what(path: str) -> Sentence:
+def _what(path: str) -> LazyMessage:
     return next(words for pattern, words in FILES if re.fullmatch(pattern, path))
 
 
 _STEPS: Final = (
-    say(
+    msg(
         "Compare the SHA-256 of the PDF with the one above: sha256sum public/letter.public.pdf "
         "(on Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
     ),
-    say(
+    msg(
         "Ask the association itself for its seal certificate and the key of its log, and compare them with "
         "the files in checking/. Whoever gave you a forged letter would give you fitting keys too."
     ),
-    say(
+    msg(
         "Drop the PDF onto the portal’s page “Check a letter”, or check it without any network with the free "
         "software: rensho verify --offline --key checking/log.vkey --cert checking/seal.pem "
         "--proof checking/letter.tlog-proof public/letter.public.pdf"
     ),
-    say(
+    msg(
         "Any PDF program that knows signatures shows exactly one signature, which covers the whole document "
         "and allows no change."
     ),

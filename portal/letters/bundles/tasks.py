@@ -16,15 +16,15 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import say, say_n
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.evidence import service as evidence
 from portal.letters import service
 from portal.letters.bundles import archive
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.pdf.certificate import certificate_pdf
 from portal.letters.record import images
 from portal.letters.record.schedule import schedule_workbook
@@ -33,38 +33,38 @@ from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.pdf import receipt_pdf
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Onward, Progress, Step, Unit, Work
+from portal.tasks.service import File, NextLink, Progress, Step, TaskResult, Unit, Work
 
 BUNDLE: Final = "letters.bundle"
 
 Fetch = Callable[[], bytes]
 
 
-def ask(session: Session, act: Act, *, issue_id: str) -> str:
+def ask(session: Session, act: Actor, *, issue_id: str) -> str:
     """Have everything about a sealed letter put together that the seat may have; the errand's id.
 
     Raises `Conflict` before the letter is sealed.
     """
-    require(act, Permission.record_read if act.is_staff else Permission.issue_read)
+    require_permission(act, Permission.record_read if act.is_staff else Permission.issue_read)
     issue = service.issue(session, act, issue_id)
     if issue.sealed_at is None:
-        raise Conflict(say("The letter is not sealed yet; ask again in a minute."))
+        raise Conflict(msg("The letter is not sealed yet; ask again in a minute."))
     return tasks.ask(
         session,
         act,
         kind=BUNDLE,
         key=f"{BUNDLE}:{issue_id}" + (f":{act.member_id}" if act.member_id else ""),
-        title=say("Everything about %(reference)s (.zip)", reference=issue.reference),
-        steps=(Step(say("Collect the files"), 1), Step(say("Put them together"), 4, Unit.files)),
+        title=msg("Everything about %(reference)s (.zip)", reference=issue.reference),
+        steps=(Step(msg("Collect the files"), 1), Step(msg("Put them together"), 4, Unit.files)),
         payload={"issue_id": issue_id},
-        onward=Onward(f"/issues/{issue_id}", say("Back to the letter")),
+        onward=NextLink(f"/issues/{issue_id}", msg("Back to the letter")),
     )
 
 
-def bundler(house: House) -> Work:
+def bundler(house: Installation) -> Work:
     """Collects with the rights of whoever asked; changes nothing."""
 
-    def make(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
         issue, rehearsal, paths = db.read(collect, act, issue_id=payload["issue_id"], house=house)
         # Their digests are in the README: so each is fetched twice, and never all are held at once.
@@ -78,14 +78,14 @@ def bundler(house: House) -> Work:
         file = File(
             house.passing.put(data), f"{archive.safe_name(issue.reference)}.zip", "application/zip", len(data)
         )
-        said = say_n("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
-        return Ending(lambda _session, _act: said, file)
+        said = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        return TaskResult(lambda _session, _act: said, file)
 
     return make
 
 
 def collect(
-    session: Session, act: Act, *, issue_id: str, house: House
+    session: Session, act: Actor, *, issue_id: str, house: Installation
 ) -> tuple[IssueView, bool, dict[str, Fetch]]:
     """The issue, whether it is a rehearsal, and by path what fetches each file."""
     issue = service.issue(session, act, issue_id)
@@ -102,7 +102,7 @@ def collect(
     return issue, rehearsal, paths
 
 
-def _for_staff(session: Session, act: Act, issue: IssueView, house: House) -> dict[str, Fetch]:
+def _for_staff(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
     record = service.full_record_of(session, act, issue.id)
     paths: dict[str, Fetch] = {"association/record.full.json": partial(_json, record)}
     paths["association/certificate.pdf"] = partial(_certificate, house, record)
@@ -110,12 +110,12 @@ def _for_staff(session: Session, act: Act, issue: IssueView, house: House) -> di
     return paths | _exhibits(evidence.exhibits(session, issue.campaign_id), house, "association/exhibits")
 
 
-def _for_member(session: Session, act: Act, issue: IssueView, house: House) -> dict[str, Fetch]:
+def _for_member(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
     """The exhibits, unless it left the campaign; its own receipt, if it answered."""
     paths: dict[str, Fetch] = {}
     if campaigns.has_joined(session, issue.campaign_id, act.member_id):
         paths |= _exhibits(evidence.exhibits(session, issue.campaign_id), house, "exhibits")
-    signoff = signoffs.standing(session, issue.round_id, act.at).get(act.member_id or "")
+    signoff = signoffs.current_signoffs(session, issue.round_id, act.at).get(act.member_id or "")
     if signoff is None:
         return paths
     proof = signoffs.proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
@@ -126,12 +126,12 @@ def _for_member(session: Session, act: Act, issue: IssueView, house: House) -> d
     return paths | {"own/receipt.proof.json": partial(_json, proof), "own/receipt.pdf": paper}
 
 
-def _certificate(house: House, record: Mapping[str, Any]) -> bytes:
+def _certificate(house: Installation, record: Mapping[str, Any]) -> bytes:
     return certificate_pdf(record, images.fetched(record, house.files.get))
 
 
 def _edition(
-    house: House, view: service.EditionView, projection: Mapping[str, Any], issue: IssueView
+    house: Installation, view: service.EditionView, projection: Mapping[str, Any], issue: IssueView
 ) -> dict[str, Fetch]:
     name = view.edition
 
@@ -149,7 +149,7 @@ def _edition(
     }
 
 
-def _checking(session: Session, issue: IssueView, house: House) -> dict[str, Fetch]:
+def _checking(session: Session, issue: IssueView, house: Installation) -> dict[str, Fetch]:
     signed, one = log.latest_checkpoint(session), issue.editions[0]
     vkey = one.projection["log"]["vkey"]
     texts = {
@@ -165,10 +165,10 @@ def _checking(session: Session, issue: IssueView, house: House) -> dict[str, Fet
     return {f"checking/{name}": partial(text.encode) for name, text in texts.items()}
 
 
-def _receipts(session: Session, act: Act, issue: IssueView, house: House) -> dict[str, Fetch]:
+def _receipts(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
     """Every standing sign-off of the round with its log proof; numbered, and named as far as ASCII goes."""
     found: dict[str, Fetch] = {}
-    standing = signoffs.standing(session, issue.round_id, act.at)
+    standing = signoffs.current_signoffs(session, issue.round_id, act.at)
     for number, line in enumerate(signoffs.roll(session, issue.round_id), start=1):
         if (signoff := standing.get(line.member_id)) is None:
             continue
@@ -179,7 +179,7 @@ def _receipts(session: Session, act: Act, issue: IssueView, house: House) -> dic
     return found
 
 
-def _exhibits(shown: Iterable[evidence.ExhibitView], house: House, folder: str) -> dict[str, Fetch]:
+def _exhibits(shown: Iterable[evidence.ExhibitView], house: Installation, folder: str) -> dict[str, Fetch]:
     return {
         f"{folder}/exhibit-{one.number:03d}{archive.extension(one.file_name)}": partial(
             house.files.get, one.sha256

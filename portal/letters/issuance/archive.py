@@ -12,9 +12,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.jobs import queue
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.models import ArchivalCopy, Edition, Issue
 from portal.letters.record.schema import commitment
 from portal.letters.seal.long_term import Archival, archival_copy
@@ -49,7 +49,7 @@ def plan(session: Session, *, issue_id: str, number: int, at: datetime) -> None:
     )
 
 
-def archive(act: Act, *, issue_id: str, number: int, house: House) -> None:
+def archive(act: Actor, *, issue_id: str, number: int, house: Installation) -> None:
     """Make and register the *number*-th copy of each edition; nothing if that is done.
 
     Runs outside any transaction until the last step, like sealing. Nothing either where no time-stamp
@@ -68,7 +68,7 @@ def archive(act: Act, *, issue_id: str, number: int, house: House) -> None:
     db.run(_register, act, issue_id=issue_id, number=number, copies=copies)
 
 
-def _wanted(session: Session, _act: Act, *, issue_id: str, number: int) -> list[_Begun]:
+def _wanted(session: Session, _act: Actor, *, issue_id: str, number: int) -> list[_Begun]:
     """What the copies of this number are made from; nothing if they are there."""
     latest = latest_copies(session, issue_id)
     if any(copy.number >= number for copy in latest.values()):
@@ -76,15 +76,19 @@ def _wanted(session: Session, _act: Act, *, issue_id: str, number: int) -> list[
     rows = session.scalars(sa.select(Edition).where(Edition.issue_id == issue_id).order_by(Edition.edition))
     return [
         _Begun(
-            row.edition, row.file_digest, row.size, row.projection_digest, row.schedule_digest,
+            row.edition,
+            row.file_digest,
+            row.size,
+            row.projection_digest,
+            row.schedule_digest,
             latest[row.edition].file_digest if row.edition in latest else row.file_digest,
         )
         for row in rows
-    ]  # fmt: skip
+    ]
 
 
 def _register(
-    session: Session, act: Act, *, issue_id: str, number: int, copies: list[tuple[_Begun, Archival, str]]
+    session: Session, act: Actor, *, issue_id: str, number: int, copies: list[tuple[_Begun, Archival, str]]
 ) -> None:
     issue = db.lock(session, Issue, issue_id)
     if not _wanted(session, act, issue_id=issue_id, number=number):

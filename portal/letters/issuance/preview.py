@@ -13,11 +13,11 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
 from portal.letters.pdf.letter import letter_pdf
 from portal.letters.record import images
@@ -25,7 +25,7 @@ from portal.letters.record import schema as records
 from portal.signoffs import tally
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Onward, Progress, Step, Work
+from portal.tasks.service import File, NextLink, Progress, Step, TaskResult, Work
 
 DRAFT: Final = "letters.draft"
 """The kind of errand that sets a long draft."""
@@ -42,13 +42,15 @@ class Draft:
     name: str
 
 
-def works_listed(session: Session, act: Act, *, round_id: str) -> int:
+def works_listed(session: Session, act: Actor, *, round_id: str) -> int:
     """How many works the approving members bring at most: what makes a letter long."""
-    require(act, Permission.countersignature_read)
-    return sum(one.works for one in tally.standing(session, round_id, act.at).values() if one.approves)
+    require_permission(act, Permission.countersignature_read)
+    return sum(
+        one.works for one in tally.current_signoffs(session, round_id, act.at).values() if one.approves
+    )
 
 
-def draft(act: Act, *, round_id: str, edition: str, house: House) -> Draft:
+def draft(act: Actor, *, round_id: str, edition: str, house: Installation) -> Draft:
     """The edition made from what stands now. Runs outside any transaction but for reading.
 
     Raises `NotFound` for an unknown round or edition, `Conflict` where the vote leads to no letter, or where
@@ -62,7 +64,7 @@ def draft(act: Act, *, round_id: str, edition: str, house: House) -> Draft:
 
 
 def _record(
-    session: Session, act: Act, *, round_id: str, house: House
+    session: Session, act: Actor, *, round_id: str, house: Installation
 ) -> tuple[Mapping[str, Any], list[records.ScheduledWork], int]:
     stands = closing.as_it_stands(session, act, round_id=round_id)
     full, listed = snapshot.record_of(session, act, stands, None, house)
@@ -80,7 +82,7 @@ def _edition(name: str) -> records.Edition:
 # --- long ones, by the worker ---------------------------------------------------------------------
 
 
-def ask(session: Session, act: Act, *, round_id: str, edition: str) -> str:
+def ask(session: Session, act: Actor, *, round_id: str, edition: str) -> str:
     """Have the worker set a long draft; the errand's id. Raises what `draft` raises for what is known now."""
     wanted = _edition(edition)
     closing.as_it_stands(session, act, round_id=round_id)
@@ -89,22 +91,22 @@ def ask(session: Session, act: Act, *, round_id: str, edition: str) -> str:
         act,
         kind=DRAFT,
         key=f"{DRAFT}:{round_id}:{wanted}",
-        title=say("Draft of the letter, addressee edition (PDF)")
+        title=msg("Draft of the letter, addressee edition (PDF)")
         if wanted is records.Edition.addressee
-        else say("Draft of the letter, public edition (PDF)"),
-        steps=(Step(say("Set the draft"), 1),),
+        else msg("Draft of the letter, public edition (PDF)"),
+        steps=(Step(msg("Set the draft"), 1),),
         payload={"round_id": round_id, "edition": wanted.value},
-        onward=Onward(f"/rounds/{round_id}/countersign", say("Back to the vote")),
+        onward=NextLink(f"/rounds/{round_id}/countersign", msg("Back to the vote")),
     )
 
 
-def drafter(house: House) -> Work:
+def drafter(house: Installation) -> Work:
     """Sets a draft with the rights of whoever asked; changes nothing."""
 
-    def make(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
         made = draft(act, round_id=payload["round_id"], edition=payload["edition"], house=house)
         file = File(house.passing.put(made.pdf), made.name, MIMETYPE, len(made.pdf))
-        return Ending(lambda _session, _act: say("The draft is ready."), file)
+        return TaskResult(lambda _session, _act: msg("The draft is ready."), file)
 
     return make

@@ -18,16 +18,16 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.drafting import service as drafting
 from portal.jobs import queue
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.issuance import archive
 from portal.letters.issuance.snapshot import naming_of, record_of, work_json, work_of
 from portal.letters.models import TRANSITIONS, Edition, Issue, IssueState, LetterNumber
@@ -45,28 +45,31 @@ from portal.notifications import outbox
 from portal.signoffs import tally
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
-from portal.tasks.service import Onward, Step
+from portal.tasks.service import NextLink, Step
 
 SEAL: Final = "letters.seal"
 """The kind of job that seals a reserved issue."""
-_SIGNING: Final = Step(say("Sign it, and have the time certified"), 2)
+_SIGNING: Final = Step(msg("Sign it, and have the time certified"), 2)
 SEALING: Final = (
-    Step(say("Set the addressee edition"), 3), _SIGNING, Step(say("Set the public edition"), 3), _SIGNING,
-    Step(say("Register both editions in the log")),
-)  # fmt: skip
+    Step(msg("Set the addressee edition"), 3),
+    _SIGNING,
+    Step(msg("Set the public edition"), 3),
+    _SIGNING,
+    Step(msg("Register both editions in the log")),
+)
 """Its steps: two for each edition in turn, then the last."""
 
 
 # --- reserve --------------------------------------------------------------------------------------
 
 
-def reserve(session: Session, act: Act, *, letter_id: str, house: House) -> IssueView:
+def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation) -> IssueView:
     """Freeze the carried, countersigned letter under a new reference number; sealing follows by a job.
 
     The same call again gives the same issue. Raises `Conflict` where the round does not hold (any
     more): not carried, quorum broken by a withdrawal, a countersignature missing.
     """
-    require(act, Permission.letter_issue, about=about_of(letter_id))
+    require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
     frozen = closing.freeze_for_issue(session, act, letter_id=letter_id)
     existing = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()
     if existing is not None:
@@ -80,7 +83,7 @@ def reserve(session: Session, act: Act, *, letter_id: str, house: House) -> Issu
     full, listed = record_of(session, act, frozen, reference, house)
     if (bad := unprintable_name(full)) is not None:
         raise Conflict(
-            say(
+            msg(
                 "The letter cannot be printed with “%(text)s” in it: no typeface has the character %(code)s. "
                 "Write this another way.",
                 text=shown(bad[0]),
@@ -103,9 +106,14 @@ def reserve(session: Session, act: Act, *, letter_id: str, house: House) -> Issu
     session.flush()
     queue.add(session, SEAL, seal_key(issue_id), {"issue_id": issue_id}, act.at)
     tasks.follow(
-        session, act, kind=SEAL, key=seal_key(issue_id), title=say("Seal %(reference)s", reference=reference),
-        steps=SEALING, onward=Onward(f"/issues/{issue_id}", say("To the letter")),
-    )  # fmt: skip
+        session,
+        act,
+        kind=SEAL,
+        key=seal_key(issue_id),
+        title=msg("Seal %(reference)s", reference=reference),
+        steps=SEALING,
+        onward=NextLink(f"/issues/{issue_id}", msg("To the letter")),
+    )
     log.append(
         session,
         act,
@@ -127,14 +135,14 @@ class Preview:
     countersignatures: int
 
 
-def preview(session: Session, act: Act, *, letter_id: str) -> Preview:
+def preview(session: Session, act: Actor, *, letter_id: str) -> Preview:
     """The figures shown before a letter is issued. Raises `Conflict` where no round carries it."""
-    require(act, Permission.letter_issue, to_look=True)
+    require_permission(act, Permission.letter_issue, to_look=True)
     drafting.letter_of(session, letter_id)
     round_ = tally.carried_round(session, letter_id)
     if round_ is None:
-        raise Conflict(say("The letter is not carried by a vote, or the officers sent it back."))
-    stand = tally.standing(session, round_.id, act.at)
+        raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
+    stand = tally.current_signoffs(session, round_.id, act.at)
     counted = tally.signed(round_.rule, stand)
     naming_ = [naming_of(one) for one in counted]
     part = round_.countersigning
@@ -147,7 +155,7 @@ def preview(session: Session, act: Act, *, letter_id: str) -> Preview:
     )
 
 
-def _next_reference(session: Session, act: Act, house: House) -> str:
+def _next_reference(session: Session, act: Actor, house: Installation) -> str:
     """The next number of the year, gap-free: the counter's row is locked until the commit."""
     year = act.at.astimezone(ZoneInfo(house.settings.timezone)).year
     session.execute(db.insert(session, LetterNumber).values(year=year, last=0).on_conflict_do_nothing())
@@ -165,7 +173,7 @@ def seal_key(issue_id: str) -> str:
     return f"{SEAL}:{issue_id}"
 
 
-def seal(act: Act, *, issue_id: str, house: House) -> None:
+def seal(act: Actor, *, issue_id: str, house: Installation) -> None:
     """Render, sign, store and register both editions of a reserved issue; nothing if that is done.
 
     Runs outside any transaction until the last step; a crash anywhere before it leaves the issue
@@ -183,7 +191,11 @@ def seal(act: Act, *, issue_id: str, house: House) -> None:
 
 
 def _stamped_alike(
-    act: Act, full: Mapping[str, Any], listed: list[records.ScheduledWork], house: House, progress: Any
+    act: Actor,
+    full: Mapping[str, Any],
+    listed: list[records.ScheduledWork],
+    house: Installation,
+    progress: Any,
 ) -> list[tuple[EditionView, Mapping[str, Any]]]:
     """Both editions with a time stamp of the first authority that gives one for each; else both without.
 
@@ -198,10 +210,10 @@ def _stamped_alike(
 
 
 def _editions(
-    act: Act,
+    act: Actor,
     full: Mapping[str, Any],
     listed: list[records.ScheduledWork],
-    house: House,
+    house: Installation,
     progress: Any,
     authority: Authority | None,
 ) -> list[tuple[EditionView, Mapping[str, Any]]]:
@@ -229,7 +241,7 @@ def _editions(
 
 
 def _reserved(
-    session: Session, _act: Act, *, issue_id: str
+    session: Session, _act: Actor, *, issue_id: str
 ) -> tuple[Mapping[str, Any], list[records.ScheduledWork], IssueState]:
     issue = session.get(Issue, issue_id)
     if issue is None:
@@ -246,7 +258,7 @@ def _reason(full: Mapping[str, Any], edition: records.Edition) -> str:
 
 def _register(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     issue_id: str,
     sealed: list[tuple[EditionView, Mapping[str, Any]]],
@@ -255,8 +267,8 @@ def _register(
     issue = db.lock(session, Issue, issue_id)
     if issue.state != IssueState.reserved:
         return  # another worker was first; the files stored here are orphans and say nothing
-    what = say("The letter %(reference)s", reference=issue.reference)
-    issue.state = move(TRANSITIONS, issue.state, IssueState.sealed, what)
+    what = msg("The letter %(reference)s", reference=issue.reference)
+    issue.state = transition(TRANSITIONS, issue.state, IssueState.sealed, what)
     issue.sealed_at = act.at
     for view, projection in sealed:
         session.add(
@@ -292,12 +304,12 @@ def _register(
     if archived:
         archive.plan(session, issue_id=issue_id, number=1, at=act.at + archive.AFTER)
     tasks.finish(
-        session, act, key=seal_key(issue_id), said=say("%(reference)s is issued.", reference=issue.reference)
+        session, act, key=seal_key(issue_id), said=msg("%(reference)s is issued.", reference=issue.reference)
     )
     _announce(session, act, issue)
 
 
-def _announce(session: Session, act: Act, issue: Issue) -> None:
+def _announce(session: Session, act: Actor, issue: Issue) -> None:
     """Tell every person of the members on the roll, and of the association, that the letter is there."""
     companies = members.live_seats_of(session, (one.member_id for one in tally.roll(session, issue.round_id)))
     for seat in chain(members.live_seats(session, None), *companies.values()):

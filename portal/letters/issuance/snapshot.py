@@ -9,10 +9,10 @@ from zoneinfo import ZoneInfo
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import say
-from portal.letters.installation import House
+from portal.core.i18n.messages import msg
+from portal.letters.installation import Installation
 from portal.letters.issuance.vote_summary import counted
 from portal.letters.record import schema as records
 from portal.letters.register import queries
@@ -22,7 +22,7 @@ from portal.works import service as works
 
 
 def record_of(
-    session: Session, act: Act, frozen: Frozen, reference: str | None, house: House
+    session: Session, act: Actor, frozen: Frozen, reference: str | None, house: Installation
 ) -> tuple[dict[str, Any], list[records.ScheduledWork]]:
     """The full record of a frozen round, and the works it lists. Without a reference it is a draft's.
 
@@ -99,7 +99,7 @@ def _works(session: Session, frozen: Frozen, order: list[str]) -> list[records.S
 _NARROWNESS: Final = (records.Consent.public, records.Consent.addressee, records.Consent.withheld)
 
 
-def _letter(act: Act, frozen: Frozen, reference: str | None, house: House) -> records.Letter:
+def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installation) -> records.Letter:
     """The letter from what everybody signed: the text, and the frame as it stood when the round opened."""
     document, frame = frozen.document, frozen.frame
     languages = tuple(document.languages)
@@ -158,7 +158,7 @@ def refuse_hidden_names(full: Mapping[str, Any]) -> None:
         mentions = records.hidden_mentions(full, edition)
         if mentions:
             raise Conflict(
-                say(
+                msg(
                     "The text names %(name)s, which did not agree to be named in the %(edition)s edition. "
                     "Take the name out of the text; this needs a new revision and a new vote.",
                     name=mentions[0][1],

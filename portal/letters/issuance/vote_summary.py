@@ -14,8 +14,8 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
 from portal.letters import timeline
 from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
@@ -28,7 +28,7 @@ from portal.works.stats import of_submissions
 
 
 def counted(
-    session: Session, act: Act, frozen: Frozen, listed: Iterable[ScheduledWork], languages: Sequence[str]
+    session: Session, act: Actor, frozen: Frozen, listed: Iterable[ScheduledWork], languages: Sequence[str]
 ) -> dict[str, Any]:
     """The record's ``counted``; its parts are described at the functions that make them.
 
@@ -37,7 +37,7 @@ def counted(
     """
     round_ = signoffs.round_by_id(session, frozen.round_id)
     conditions = frozen.verdict.conditions
-    stand = tally.standing(session, frozen.round_id, act.at)
+    stand = tally.current_signoffs(session, frozen.round_id, act.at)
     return {
         "opened_at": _instant(round_.opened_at),
         "deadline": _instant(round_.deadline),
@@ -59,9 +59,9 @@ def answer_of(one: SignoffView, language: str) -> dict[str, Any]:
     lines = [*labels.placed(receipt, language), *labels.verified(receipt, language)]
     if one.reservation is not None:
         lifted = one.reservation.lifted_at is not None
-        lines.append((say("Reservation, lifted") if lifted else say("Reservation"), one.reservation.text))
+        lines.append((msg("Reservation, lifted") if lifted else msg("Reservation"), one.reservation.text))
     if one.act["reason"]:
-        lines.append((say("Reason"), one.act["reason"]))
+        lines.append((msg("Reason"), one.act["reason"]))
     return {"digest": one.digest, "evidence": [[name.render(language), value] for name, value in lines]}
 
 
@@ -73,7 +73,7 @@ def _territories(session: Session, frozen: Frozen) -> dict[str, Any]:
     return {"works": dict(found.territories), "worldwide": found.worldwide, "members": dict(based)}
 
 
-def _course(session: Session, act: Act, campaign_id: str, languages: Sequence[str]) -> dict[str, Any]:
+def _course(session: Session, act: Actor, campaign_id: str, languages: Sequence[str]) -> dict[str, Any]:
     """The campaign's ``stages`` (``at`` null: not reached) and ``timeline``, with ``words`` by language."""
     campaign = campaigns.get(session, act, campaign_id)
     reached = {stage: _instant(at) for stage, at in timeline.reached(session, act, campaign).items()}
@@ -137,11 +137,14 @@ def amendments_of(made: Iterable[AmendmentView]) -> list[dict[str, Any]]:
     """
     return [
         {
-            "before": one.before_digest, "after": one.digest, "reason": one.reason, "at": _instant(one.at),
+            "before": one.before_digest,
+            "after": one.digest,
+            "reason": one.reason,
+            "at": _instant(one.at),
             "object_until": _instant(one.object_until),
         }
         for one in made
-    ]  # fmt: skip
+    ]
 
 
 def _instant(at: datetime) -> str:

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
-from portal.letters.pdf.labels import both, counted, instant, kind, word
-from portal.letters.pdf.page_template import WIDTH, Printed, heading, paragraph, small, within
+from portal.letters.pdf.labels import counted, instant, kind, label, multilingual_label
+from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, paragraph, small, within
 from portal.letters.record.redaction import name_in
 from portal.letters.record.schedule import BETWEEN, ScheduleRow
-from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Sheet, sans, serif
+from portal.lib.pdf.canvas import BLACK, GREY, HAIR, PdfCanvas, sans, serif
 from portal.lib.pdf.pagination import Block, Drawing, NewPage
 from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
 
@@ -21,40 +21,40 @@ _PICTURE = (240.0, 135.0)
 """Room for the picture of an exhibit in points: three stand on a page with their words."""
 
 
-def schedule(letter: Printed, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
+def schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
     """Annex A: every work of this edition once, under its owners; totals by kind."""
     yield NewPage()
-    title = both("annex_schedule", letter.languages, "\n")
-    yield heading(title, letter.main, bookmark=word("annex_schedule", letter.main))
+    title = multilingual_label("annex_schedule", letter.languages, "\n")
+    yield heading(title, letter.main, bookmark=label("annex_schedule", letter.main))
     if not works:
         for language in letter.languages:
-            yield paragraph(word("schedule_empty", language), language)
+            yield paragraph(label("schedule_empty", language), language)
         return
     file = f"schedule.{letter.file_stem}.csv"
     for language in letter.languages:
-        said = word("schedule_intro", language, works=counted(len(works)), file=file)
+        said = label("schedule_intro", language, works=counted(len(works)), file=file)
         yield small(said, language, size=9, after=2)
     yield _totals(letter, works)
     yield _table(letter, works)
 
 
-def _totals(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
+def _totals(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Table:
     """Works by kind, the most frequent first."""
     counts: dict[str, int] = {}
     for work in works:
         counts[work.kind] = counts.get(work.kind, 0) + 1
     ordered = sorted(counts.items(), key=lambda item: (-item[1], item[0]))
     rows: list[Row] = [[_kind(letter, name), counted(count)] for name, count in ordered]
-    rows.append([both("total", letter.languages), counted(len(works))])
-    columns = [Column(both("totals", letter.languages), 190), Column("", 60, "right")]
+    rows.append([multilingual_label("total", letter.languages), counted(len(works))])
+    columns = [Column(multilingual_label("totals", letter.languages), 190), Column("", 60, "right")]
     return Table(columns, rows, _look(letter, "cells"), before=8, after=12)
 
 
-def _kind(letter: Printed, name: str) -> str:
+def _kind(letter: LayoutContext, name: str) -> str:
     return " / ".join(dict.fromkeys(kind(name, language) for language in letter.languages))
 
 
-def _look(letter: Printed, tagged: str) -> Look:
+def _look(letter: LayoutContext, tagged: str) -> Look:
     style = sans("ja" if "ja" in letter.languages else letter.main)
     bold = serif("ja" if "ja" in letter.languages else letter.main, bold=True)
     return Look(
@@ -65,11 +65,11 @@ def _look(letter: Printed, tagged: str) -> Look:
         pad=1.7,
         gutter=7,
         tagged=tagged,
-        continued=both("continued", letter.languages, " "),
+        continued=multilingual_label("continued", letter.languages, " "),
     )
 
 
-def _table(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
+def _table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Table:
     languages = letter.languages
     identified = any(work.identifiers for work in works)
     widths = [34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
@@ -78,7 +78,7 @@ def _table(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
     widths[2] = rest - widths[1]
     heads = ["number", "title", "title_other", "kind", "year", "identifiers"]
     columns = [
-        Column(both(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK)
+        Column(multilingual_label(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK)
         for head, width in zip(heads, widths, strict=True)
         if width
     ]
@@ -95,21 +95,21 @@ def _table(letter: Printed, works: Sequence[ScheduleRow]) -> Table:
     return Table(columns, rows, _look(letter, "cells" if len(works) <= _TAGGED_ROWS else "page"))
 
 
-def _with_own_forms(letter: Printed) -> dict[str, Mapping[str, Any]]:
+def _with_own_forms(letter: LayoutContext) -> dict[str, Mapping[str, Any]]:
     """Members in whose language shared characters have other forms than in Japanese, by English name."""
     named = letter.record["signatories"]["named"] if letter.record["layout"] >= 4 else ()
     return {name_in(one["names"], "en"): one for one in named if one.get("language") in {"zh", "ko"}}
 
 
-def _owners(letter: Printed, english: Sequence[str], japanese: Sequence[str]) -> str:
+def _owners(letter: LayoutContext, english: Sequence[str], japanese: Sequence[str]) -> str:
     """The owners in both scripts, Japanese first where the letter is Japanese too."""
     names = [japanese, english] if "ja" in letter.languages else [english]
     return "   ".join(dict.fromkeys(BETWEEN.join(each) for each in names if any(each)))
 
 
-def _count(letter: Printed, n: int) -> str:
+def _count(letter: LayoutContext, n: int) -> str:
     key = "works_count_one" if n == 1 else "works_count"
-    return both(key, letter.languages, " / ", n=counted(n))
+    return multilingual_label(key, letter.languages, " / ", n=counted(n))
 
 
 def _row(work: ScheduleRow, what: str, own: str, *, identified: bool) -> Row:
@@ -123,16 +123,18 @@ def _row(work: ScheduleRow, what: str, own: str, *, identified: bool) -> Row:
     return (*row, BETWEEN.join(work.identifiers)) if identified else row
 
 
-def exhibits(letter: Printed, *, after_schedule: bool) -> Iterator[Block | NewPage]:
+def exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[Block | NewPage]:
     """Annex B: what was observed, when it was captured, and the digest of the file."""
     shown: Sequence[Mapping[str, Any]] = letter.record.get("exhibits") or []
     if not shown:
         return
     yield NewPage()
     key = "annex_exhibits" if after_schedule else "annex_exhibits_only"
-    yield heading(both(key, letter.languages, "\n"), letter.main, bookmark=word(key, letter.main))
+    yield heading(
+        multilingual_label(key, letter.languages, "\n"), letter.main, bookmark=label(key, letter.main)
+    )
     for exhibit in shown:
-        number = both("exhibit", letter.languages, " / ", n=exhibit["number"])
+        number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
         yield heading(number, letter.main, level=3, tag="H2")
         for language, text in letter.said(exhibit.get("title")):
             yield paragraph(text, language, after=1.5, keep=True)
@@ -142,7 +144,7 @@ def exhibits(letter: Printed, *, after_schedule: bool) -> Iterator[Block | NewPa
         if exhibit.get("captured_at"):
             at = exhibit["captured_at"]
             details.append(
-                " / ".join(word("captured", each, at=instant(at, each)) for each in letter.languages)
+                " / ".join(label("captured", each, at=instant(at, each)) for each in letter.languages)
             )
         details = [detail for detail in details if detail]
         if exhibit.get("picture"):
@@ -152,13 +154,13 @@ def exhibits(letter: Printed, *, after_schedule: bool) -> Iterator[Block | NewPa
         yield small(str(exhibit["sha256"]), letter.main, colour=GREY, after=6)
 
 
-def _picture(letter: Printed, exhibit: Mapping[str, Any]) -> Drawing:
+def _picture(letter: LayoutContext, exhibit: Mapping[str, Any]) -> Drawing:
     """What the exhibit looks like, in a thin frame."""
     wide, high = within(exhibit["picture"], *_PICTURE)
     alternative = str(letter.one(exhibit["title"], letter.main) or "")
-    alternative = f"{word('exhibit_picture', letter.main, n=exhibit['number'])}: {alternative}"
+    alternative = f"{label('exhibit_picture', letter.main, n=exhibit['number'])}: {alternative}"
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
             sheet.picture(x, top - high, wide, high, letter.picture(exhibit["picture"]))
         with sheet.artifact():

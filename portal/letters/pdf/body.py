@@ -7,9 +7,17 @@ from datetime import date
 from typing import Any, Final
 
 from portal.drafting.text.markup import Span, SpanKind, spans
-from portal.letters.pdf.labels import language_word, part_word, western, word
-from portal.letters.pdf.page_template import Printed, heading, letterhead, paragraph, reference_block, small
-from portal.lib.pdf.canvas import GREY, Sheet, serif
+from portal.letters.pdf.labels import label as word
+from portal.letters.pdf.labels import language_word, part_word, western
+from portal.letters.pdf.page_template import (
+    LayoutContext,
+    heading,
+    letterhead,
+    paragraph,
+    reference_block,
+    small,
+)
+from portal.lib.pdf.canvas import GREY, PdfCanvas, serif
 from portal.lib.pdf.metadata import Node
 from portal.lib.pdf.pagination import Block, NewPage, Text
 from portal.lib.pdf.rich_text import Piece, Styled, emphasis, superior
@@ -20,7 +28,7 @@ _NOTE: Final = 8.5
 _NOTE_INDENT: Final = 11.0
 
 
-def part(letter: Printed, language: str) -> Iterator[Block]:
+def part(letter: LayoutContext, language: str) -> Iterator[Block]:
     """The complete letter in this language, as blocks."""
     yield letterhead(letter, language)
     yield reference_block(letter, language)
@@ -41,7 +49,7 @@ def part(letter: Printed, language: str) -> Iterator[Block]:
     yield from _prevails(letter, language)
 
 
-def _supplement(letter: Printed, language: str) -> Iterator[Text]:
+def _supplement(letter: LayoutContext, language: str) -> Iterator[Text]:
     """Above the text of a supplement: whose text it is, and how many stand behind it with these members."""
     first, joining = letter.record["supplements"], letter.record["signatories"]["total"]
     day = western(date.fromisoformat(first["date"]), language)
@@ -52,7 +60,7 @@ def _supplement(letter: Printed, language: str) -> Iterator[Text]:
     yield paragraph(word("supplement_count", language, **counts), language)
 
 
-def _text(letter: Printed, language: str) -> Iterator[Block]:
+def _text(letter: LayoutContext, language: str) -> Iterator[Block]:
     """The sections."""
     if "supplements" in letter.record:
         yield from _supplement(letter, language)
@@ -63,7 +71,7 @@ def _text(letter: Printed, language: str) -> Iterator[Block]:
             yield paragraph(in_words(letter.record["coalition"], language), language)
 
 
-def translations(letter: Printed) -> Iterator[Block | NewPage]:
+def translations(letter: LayoutContext) -> Iterator[Block | NewPage]:
     """Annexes with the text in the languages that do not prevail, where these are no parts of the letter."""
     for number, language in enumerate(letter.languages[1:] if letter.annexed else ()):
         yield NewPage()
@@ -79,7 +87,7 @@ def translations(letter: Printed) -> Iterator[Block | NewPage]:
         yield from _text(letter, language)
 
 
-def _annex(letter: Printed, number: int) -> str:
+def _annex(letter: LayoutContext, number: int) -> str:
     """The letter of a translation's annex: after those of the schedule and the exhibits."""
     return chr(ord("B") + number + bool(letter.record.get("exhibits")))
 
@@ -141,11 +149,11 @@ def _section(section: Mapping[str, Any], texts: Marked) -> Iterator[Block]:
             yield texts.paragraph(block["text"], keep=leads)
 
 
-def _list() -> Callable[[Sheet], Node]:
+def _list() -> Callable[[PdfCanvas], Node]:
     """Gives every item of one list its element; the list's own is made with the first."""
     made: list[Node] = []
 
-    def item(sheet: Sheet) -> Node:
+    def item(sheet: PdfCanvas) -> Node:
         if not made:
             made.append(sheet.tags.root.add("L"))
         return made[0].add("LI")
@@ -153,7 +161,7 @@ def _list() -> Callable[[Sheet], Node]:
     return item
 
 
-def _demand(block: Mapping[str, Any], texts: Marked, item: Callable[[Sheet], Node]) -> Iterator[Text]:
+def _demand(block: Mapping[str, Any], texts: Marked, item: Callable[[PdfCanvas], Node]) -> Iterator[Text]:
     """A numbered demand, its number in the margin of its first line, and its deadline."""
     deadline, language = block.get("deadline"), texts.language
     yield texts.paragraph(
@@ -171,7 +179,7 @@ def _demand(block: Mapping[str, Any], texts: Marked, item: Callable[[Sheet], Nod
         yield paragraph(by, language, style=serif(language, bold=True), indent=_INDENT)
 
 
-def _prevails(letter: Printed, language: str) -> Iterator[Text]:
+def _prevails(letter: LayoutContext, language: str) -> Iterator[Text]:
     if len(letter.languages) < 2:
         return
     prevailing = str(letter.record.get("prevails") or letter.main)

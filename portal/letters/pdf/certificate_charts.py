@@ -12,12 +12,13 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from portal.letters.pdf.certificate_names import get_category_name, get_territory_name
-from portal.letters.pdf.labels import both, kind, short_day, western, word
-from portal.letters.pdf.page_template import WIDTH, Printed, heading, small
+from portal.letters.pdf.labels import kind, multilingual_label, short_day, western
+from portal.letters.pdf.labels import label as word
+from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, small
 from portal.letters.pdf.signatories import both_texts
 from portal.lib.charts import bars, maps, timelines
 from portal.lib.charts.bars import Meter, Stack
-from portal.lib.charts.shapes import Picture, Said
+from portal.lib.charts.shapes import ChartLabels, Picture
 from portal.lib.charts.timelines import Approvals, Event, Rung, Words
 from portal.lib.pdf import chart_renderer
 from portal.lib.pdf.canvas import sans
@@ -28,7 +29,7 @@ _WIDE: Final = 640.0
 """In units of a picture; its type is then about as large as that of the tables."""
 
 
-def pictures(letter: Printed) -> Iterator[Block]:
+def pictures(letter: LayoutContext) -> Iterator[Block]:
     """A heading and a picture for each thing counted; nothing for records of before there was a count."""
     found = letter.record.get("counted")
     if not found:
@@ -46,7 +47,7 @@ def pictures(letter: Printed) -> Iterator[Block]:
     for name, part, draw in given:
         if not found.get(part):
             continue
-        yield heading(both(name, letter.languages), letter.main, level=3)
+        yield heading(multilingual_label(name, letter.languages), letter.main, level=3)
         if part == "territories":
             for language in letter.languages:
                 yield small(
@@ -69,8 +70,8 @@ def _on_pages(part: str, rows: Sequence[Mapping[str, Any]]) -> Iterator[Sequence
         yield [row for number, row in enumerate(rows) if row.get("kind", number) in chosen]
 
 
-def _said(letter: Printed, name: str, description: str) -> Said:
-    return Said(name, word(name, letter.main), description)
+def _said(letter: LayoutContext, name: str, description: str) -> ChartLabels:
+    return ChartLabels(name, word(name, letter.main), description)
 
 
 def printable(text: str) -> str:
@@ -80,14 +81,18 @@ def printable(text: str) -> str:
     return "".join(char if not unprintable(char, "sans") else "?" for char in text)
 
 
-def _quorum(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+def _quorum(letter: LayoutContext, found: Mapping[str, Any], name: str) -> Picture:
     given = [
         Meter(
             printable(" / ".join(text for _, text in letter.said(one["sentence"]))),
-            one["have"], one["need"], one["have"], f"{one['have']} / {one['need']}", one["depth"],
+            one["have"],
+            one["need"],
+            one["have"],
+            f"{one['have']} / {one['need']}",
+            one["depth"],
         )
         for one in found["conditions"]
-    ]  # fmt: skip
+    ]
     words = "; ".join(
         f"{letter.one(one['sentence'], letter.main)}: {one['have']} / {one['need']}"
         for one in found["conditions"]
@@ -95,14 +100,14 @@ def _quorum(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
     return bars.meters(
         given,
         said=_said(letter, name, words),
-        have=both("tally_approved", letter.languages),
+        have=multilingual_label("tally_approved", letter.languages),
         possible="",
-        need=both("picture_need", letter.languages),
+        need=multilingual_label("picture_need", letter.languages),
         width=_WIDE,
     )
 
 
-def _category(letter: Printed, typed: str) -> str:
+def _category(letter: LayoutContext, typed: str) -> str:
     """A category in the letter's languages, where it is a well-known one."""
     return " / ".join(dict.fromkeys(get_category_name(typed, language) for language in letter.languages))
 
@@ -110,9 +115,9 @@ def _category(letter: Printed, typed: str) -> str:
 _PARTS = ("approved", "other", "unanswered")
 
 
-def _categories(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+def _categories(letter: LayoutContext, found: Mapping[str, Any], name: str) -> Picture:
     rows = found["categories"]
-    names = [both(f"part_{part}", letter.languages) for part in _PARTS]
+    names = [multilingual_label(f"part_{part}", letter.languages) for part in _PARTS]
     said = [word(f"part_{part}", letter.main) for part in _PARTS]
     words = "; ".join(
         f"{get_category_name(row['category'], letter.main)}: "
@@ -126,7 +131,7 @@ def _categories(letter: Printed, found: Mapping[str, Any], name: str) -> Picture
     return bars.stacked(stacks, said=_said(letter, name, words), names=names, width=_WIDE)
 
 
-def _approvals(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+def _approvals(letter: LayoutContext, found: Mapping[str, Any], name: str) -> Picture:
     acts = [(datetime.fromisoformat(one["at"]), int(one["standing"])) for one in found["approvals"]]
     needed, standing = found["needed"], acts[-1][1]
     deadline = datetime.fromisoformat(found["deadline"])
@@ -144,9 +149,9 @@ def _approvals(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
         roll=int(letter.record["quorum"]["tally"]["roll"]),
     )
     words = Words(
-        approvals=f"{both('tally_approved', languages)} {standing}",
-        quorum=f"{both('picture_quorum_line', languages)} {needed}",
-        deadline=f"{both('picture_deadline', languages)} {day(deadline)}",
+        approvals=f"{multilingual_label('tally_approved', languages)} {standing}",
+        quorum=f"{multilingual_label('picture_quorum_line', languages)} {needed}",
+        deadline=f"{multilingual_label('picture_deadline', languages)} {day(deadline)}",
         day=day,
     )
     told = "; ".join(f"{day(at)}: {count}" for at, count in _last_of_days(acts))
@@ -160,7 +165,7 @@ def _last_of_days(acts: list[tuple[datetime, int]]) -> list[tuple[datetime, int]
     return list(days.values())
 
 
-def _works(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+def _works(letter: LayoutContext, found: Mapping[str, Any], name: str) -> Picture:
     counts: dict[str, dict[int | None, int]] = defaultdict(dict)
     for row in found["works"]:
         label = " / ".join(dict.fromkeys(kind(row["kind"], language) for language in letter.languages))
@@ -172,11 +177,11 @@ def _works(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
         years += [f"{word('year_unknown', letter.main)} {other}"] if other else []
         words.append(f"{label}: {', '.join(years)}")
     said = _said(letter, name, "; ".join(words))
-    unknown = both("year_unknown", letter.languages)
+    unknown = multilingual_label("year_unknown", letter.languages)
     return bars.years(counts, said=said, unknown=unknown, width=_WIDE)
 
 
-def _territories(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+def _territories(letter: LayoutContext, found: Mapping[str, Any], name: str) -> Picture:
     works, members = found["territories"]["works"], found["territories"]["members"]
     words = "; ".join(
         word(
@@ -191,17 +196,17 @@ def _territories(letter: Printed, found: Mapping[str, Any], name: str) -> Pictur
     return maps.territories(works, members, said=_said(letter, name, words))
 
 
-def _day(letter: Printed, at: str | None) -> str:
+def _day(letter: LayoutContext, at: str | None) -> str:
     return western(datetime.fromisoformat(at).date(), letter.main) if at else ""
 
 
-def _stages(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+def _stages(letter: LayoutContext, found: Mapping[str, Any], name: str) -> Picture:
     rungs = [Rung(one["words"][letter.main], _day(letter, one["at"]), one["here"]) for one in found["stages"]]
     words = "; ".join(f"{one.when}: {one.label}" for one in rungs if one.when)
     return timelines.ladder(rungs, said=_said(letter, name, words), width=_WIDE)
 
 
-def _timeline(letter: Printed, found: Mapping[str, Any], name: str) -> Picture:
+def _timeline(letter: LayoutContext, found: Mapping[str, Any], name: str) -> Picture:
     events = [
         Event(datetime.fromisoformat(one["at"]), _day(letter, one["at"]), both_texts(letter, one["words"]))
         for one in found["timeline"]

@@ -316,7 +316,7 @@ KINDS: Mapping[str, Mapping[str, str]] = {
 }
 
 
-def word(key: str, language: str, /, **values: object) -> str:
+def label(key: str, language: str, /, **values: object) -> str:
     """The words for `key` in this language (English where it has none), values filled in.
 
     Raises KeyError for an unknown key.
@@ -350,12 +350,12 @@ def language_word(tag: str, language: str) -> str:
 def part_word(language: str) -> str:
     """The heading of the letter's part in this language, for the outline."""
     own = language in WORDS["language_part"]
-    return word("language_part", language) if own else f"{language_word(language, 'en')} text"
+    return label("language_part", language) if own else f"{language_word(language, 'en')} text"
 
 
-def both(key: str, languages: Sequence[str], between: str = " / ", /, **values: object) -> str:
+def multilingual_label(key: str, languages: Sequence[str], between: str = " / ", /, **values: object) -> str:
     """The words for `key` in all of the letter's languages, the main one first, said once if equal."""
-    texts = [word(key, language, **values) for language in languages]
+    texts = [label(key, language, **values) for language in languages]
     return between.join(dict.fromkeys(texts))
 
 

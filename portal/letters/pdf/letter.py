@@ -13,13 +13,13 @@ from typing import Any
 from portal.core.digest import canonical
 from portal.letters.pdf.annexes import exhibits, schedule
 from portal.letters.pdf.body import part, translations
-from portal.letters.pdf.labels import word
-from portal.letters.pdf.page_template import Furniture, Printed
+from portal.letters.pdf.labels import label
+from portal.letters.pdf.page_template import Furniture, LayoutContext
 from portal.letters.pdf.signatories import countersignatures, members
 from portal.letters.pdf.verification_page import draft, proof
 from portal.letters.record.schedule import ScheduleRow, read_schedule
 from portal.letters.record.schema import LAYOUT, OLDEST
-from portal.lib.pdf.canvas import Sheet
+from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.images import Image
 from portal.lib.pdf.metadata import About, Attachment
 from portal.lib.pdf.pagination import Block, NewPage, draw, paginate
@@ -38,8 +38,8 @@ def letter_pdf(projection: Mapping[str, Any], schedule_csv: bytes, pictures: Ite
     """
     if projection["layout"] not in range(OLDEST, LAYOUT + 1):
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
-    letter = Printed(projection, {one.digest: one for one in pictures})
-    sheet = Sheet(_about(letter), letter.size)
+    letter = LayoutContext(projection, {one.digest: one for one in pictures})
+    sheet = PdfCanvas(_about(letter), letter.size)
     pages = paginate(_blocks(letter, read_schedule(schedule_csv)), letter.frame)
     draw(sheet, pages, letter.frame, Furniture(letter))
     del pages  # the rows make room for the file
@@ -48,7 +48,7 @@ def letter_pdf(projection: Mapping[str, Any], schedule_csv: bytes, pictures: Ite
     return sheet.finish()
 
 
-def _blocks(letter: Printed, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
+def _blocks(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
     """Everything in reading order."""
     parts = letter.languages[:1] if letter.annexed else letter.languages
     for number, language in enumerate(parts):
@@ -63,9 +63,9 @@ def _blocks(letter: Printed, works: Sequence[ScheduleRow]) -> Iterator[Block | N
     yield from draft(letter, letter.draft) if letter.draft else proof(letter)
 
 
-def _about(letter: Printed) -> About:
+def _about(letter: LayoutContext) -> About:
     subject = str(letter.one(letter.record["subject"], letter.main))
-    reference = word("letter_of", letter.main, reference=letter.reference)
+    reference = label("letter_of", letter.main, reference=letter.reference)
     title = f"{reference}: {subject}" if letter.reference else subject
     return About(
         title=" ".join((*letter.stamps, title)),
@@ -75,10 +75,10 @@ def _about(letter: Printed) -> About:
     )
 
 
-def _attachments(letter: Printed, schedule_csv: bytes) -> list[Attachment]:
+def _attachments(letter: LayoutContext, schedule_csv: bytes) -> list[Attachment]:
     stem, main = letter.file_stem, letter.main
     record = canonical(dict(letter.record))
     return [
-        Attachment(f"record.{stem}.json", "application/json", "Data", word("file_record", main), record),
-        Attachment(f"schedule.{stem}.csv", "text/csv", "Data", word("file_schedule", main), schedule_csv),
+        Attachment(f"record.{stem}.json", "application/json", "Data", label("file_record", main), record),
+        Attachment(f"schedule.{stem}.csv", "text/csv", "Data", label("file_schedule", main), schedule_csv),
     ]

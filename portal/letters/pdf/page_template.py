@@ -12,8 +12,9 @@ from functools import cached_property
 from typing import Any
 
 from portal.core.i18n.salutations import addressee_block
-from portal.letters.pdf.labels import DRAFT_STAMP, REHEARSAL_STAMP, both, dated, western, word
-from portal.lib.pdf.canvas import GREY, HAIR, Colour, Sheet, sans, serif
+from portal.letters.pdf.labels import DRAFT_STAMP, REHEARSAL_STAMP, dated, multilingual_label, western
+from portal.letters.pdf.labels import label as word
+from portal.lib.pdf.canvas import GREY, HAIR, Colour, PdfCanvas, sans, serif
 from portal.lib.pdf.images import Image
 from portal.lib.pdf.pagination import Drawing, Frame, Text
 from portal.lib.pdf.tables import Column, Look, Row, Table
@@ -49,7 +50,7 @@ _LOGO = (104.0, 37.0)
 
 
 @dataclass(frozen=True)
-class Printed:
+class LayoutContext:
     """The projection with what is asked of it all the time."""
 
     record: Mapping[str, Any]
@@ -111,7 +112,7 @@ class Printed:
     @property
     def edition(self) -> str:
         """The edition's name in the letter's languages."""
-        return both(f"edition_{self.record.get('edition') or 'none'}", self.languages)
+        return multilingual_label(f"edition_{self.record.get('edition') or 'none'}", self.languages)
 
     @property
     def file_stem(self) -> str:
@@ -192,7 +193,7 @@ def within(named: Mapping[str, Any], width: float, height: float) -> tuple[float
     return named["width"] * scale, named["height"] * scale
 
 
-def letterhead(letter: Printed, language: str) -> Drawing:
+def letterhead(letter: LayoutContext, language: str) -> Drawing:
     """Logo, name in this language large, in the others below; address and contact at the right."""
     association = letter.record["association"]
     names: Names = association["names"]
@@ -208,7 +209,7 @@ def letterhead(letter: Printed, language: str) -> Drawing:
     right = [line for part in address if part for line in fitted(part, note, 8.5, 168)]
     height = max(len(big) * 22 + len(under) * 14.5, len(right) * 12, high) + 12
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         if logo:
             with sheet.marked(sheet.tags.root.add("Figure", language=language, alternative=own)):
                 sheet.picture(x, top - high, wide, high, letter.picture(logo))
@@ -234,11 +235,11 @@ def letterhead(letter: Printed, language: str) -> Drawing:
 class Furniture:
     """What stands on every page: running head from page 2, page number, the stamp of a rehearsal or draft."""
 
-    def __init__(self, letter: Printed, what: str = "") -> None:
+    def __init__(self, letter: LayoutContext, what: str = "") -> None:
         """`what` this paper is, at the foot of each page; the edition if it is not said."""
         self._letter, self._what = letter, what or letter.edition
 
-    def __call__(self, sheet: Sheet, page: int, pages: int) -> None:
+    def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         letter, frame, (_, high) = self._letter, self._letter.frame, self._letter.size
         if letter.stamps:
             self._stamp(sheet)
@@ -256,7 +257,7 @@ class Furniture:
         if page > 1:
             sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIR)
 
-    def _stamp(self, sheet: Sheet) -> None:
+    def _stamp(self, sheet: PdfCanvas) -> None:
         """Large and pale across the page, and in words at the head.
 
         The large one is outlines and no text, so that nothing is mixed into what is copied out.
@@ -268,7 +269,7 @@ class Furniture:
                 big = filled(serif("ja", bold=True), stamp, 62, wide / 2 + 90 * line, high / 2, 52)
                 sheet.put(f"q {PALE[0]:g} {PALE[1]:g} {PALE[2]:g} rg {big} Q")
         with sheet.artifact("Pagination"):
-            said = both("draft" if letter.draft else "rehearsal", letter.languages, "  ")
+            said = multilingual_label("draft" if letter.draft else "rehearsal", letter.languages, "  ")
             words = "   ".join((*letter.stamps, said))
             size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(words) * 8.5 / 1000))
             rgb = f"{ALARM[0]:g} {ALARM[1]:g} {ALARM[2]:g}"
@@ -282,7 +283,7 @@ def _cut_short(text: str, width: float, size: float) -> str:
     return line if line == text else line + "…"
 
 
-def reference_block(letter: Printed, language: str) -> Drawing:
+def reference_block(letter: LayoutContext, language: str) -> Drawing:
     """Addressee at the left, reference and date at the right; delivery line above the addressee."""
     plain, bold, note = serif(language), serif(language, bold=True), sans(language)
     rows = [(word("reference", language), letter.reference)] if letter.reference else []
@@ -300,7 +301,7 @@ def reference_block(letter: Printed, language: str) -> Drawing:
     above = max(len(rows) * step, len(said) * 12.0) + 10
     height = max(len(lines), 2) * step + above
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         y = top - 11
         with sheet.marked(sheet.tags.root.add("P", language=language)):
             for name, text in rows:
@@ -323,7 +324,7 @@ def reference_block(letter: Printed, language: str) -> Drawing:
     return Drawing(height, paint, after=20)
 
 
-def addressee_lines(letter: Printed, language: str) -> list[tuple[str, bool]]:
+def addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str, bool]]:
     """(line, bold?) of the addressee block: name, office, person, address; in Japanese with 御中 or 様."""
     addressee = letter.record["addressee"]
     name, office, person = (
@@ -335,7 +336,7 @@ def addressee_lines(letter: Printed, language: str) -> list[tuple[str, bool]]:
     return lines
 
 
-def particulars(letter: Printed, title: str, shown: Sequence[tuple[str, str]]) -> Table:
+def particulars(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> Table:
     """A table of (name, value); rows without a value are left out. `title` is a key of the words."""
     look = Look(sans(letter.main), serif(letter.main, bold=True), size=7.8, leading=10.2, pad=1.8, gutter=6)
     room = (_NAMES - look.gutter) * 1000 / look.size
@@ -345,5 +346,8 @@ def particulars(letter: Printed, title: str, shown: Sequence[tuple[str, str]]) -
         return name if look.style.width(name.replace("\n", " ")) <= room else name.replace(" / ", "\n")
 
     rows: list[Row] = [[label(name), value] for name, value in shown if value]
-    columns = [Column(both(title, letter.languages), _NAMES, "left", GREY), Column("", WIDTH - _NAMES)]
+    columns = [
+        Column(multilingual_label(title, letter.languages), _NAMES, "left", GREY),
+        Column("", WIDTH - _NAMES),
+    ]
     return Table(columns, rows, look, before=4)

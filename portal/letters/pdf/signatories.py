@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from portal.letters.pdf.labels import both, counted, instant, word
-from portal.letters.pdf.page_template import WIDTH, Printed, heading, leading, paragraph, small, within
-from portal.lib.pdf.canvas import BLACK, GREY, Sheet, sans, serif
+from portal.letters.pdf.labels import counted, instant, label, multilingual_label
+from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, leading, paragraph, small, within
+from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, sans, serif
 from portal.lib.pdf.pagination import Block, Drawing, NewPage
 from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
 from portal.lib.pdf.text.line_breaks import fitted
@@ -23,11 +23,11 @@ _STAMP = 62.0
 """Side of the association's seal in points: 22 mm, as they are cut."""
 
 
-def members(letter: Printed) -> Iterator[Block | NewPage]:
+def members(letter: LayoutContext) -> Iterator[Block | NewPage]:
     """The page of names: totals and order said in every language, then the names in both scripts."""
     yield NewPage()
-    title = both("members", letter.languages, "\n")
-    yield heading(title, letter.main, bookmark=word("members", letter.main))
+    title = multilingual_label("members", letter.languages, "\n")
+    yield heading(title, letter.main, bookmark=label("members", letter.main))
     signatories = letter.record["signatories"]
     named, total = signatories["named"], int(signatories["total"])
     for language in letter.languages:
@@ -40,23 +40,23 @@ def members(letter: Printed) -> Iterator[Block | NewPage]:
         yield _table(letter, named)
     if any(one.get("recorded") for one in named):
         for language in letter.languages:
-            yield small(word("members_recorded", language), language, after=1, size=9)
+            yield small(label("members_recorded", language), language, after=1, size=9)
     left = total - len(named)
     if left and named:
         key = "members_unnamed_one" if left == 1 else "members_unnamed"
         for language in letter.languages:
-            yield paragraph(word(key, language, n=counted(left)), language, before=6, after=2)
+            yield paragraph(label(key, language, n=counted(left)), language, before=6, after=2)
     yield from _mandate(letter)
 
 
 def _total(named: int, total: int, language: str) -> str:
     if not named:
-        return word("members_none_named", language, total=counted(total))
+        return label("members_none_named", language, total=counted(total))
     key = "members_total_all" if named == total else "members_total"
-    return word(key, language, total=counted(total), named=counted(named))
+    return label(key, language, total=counted(total), named=counted(named))
 
 
-def _table(letter: Printed, named: list[Mapping[str, Any]]) -> Table:
+def _table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> Table:
     """No., legal name in its own script, name in Latin letters (or another of the letter's)."""
     languages = letter.languages
     under = letter.record.get("categories")
@@ -74,18 +74,18 @@ def _table(letter: Printed, named: list[Mapping[str, Any]]) -> Table:
     number = 34.0
     half = (WIDTH - number) / 2
     columns = [
-        Column(both("number", languages), number + 22, "left", GREY),
-        Column(both("name_original", languages), half - 11),
-        Column(both("name_latin", languages), half - 11),
+        Column(multilingual_label("number", languages), number + 22, "left", GREY),
+        Column(multilingual_label("name_original", languages), half - 11),
+        Column(multilingual_label("name_latin", languages), half - 11),
     ]
     style, bold = serif(letter.main), serif(letter.main, bold=True)
-    continued = both("continued", languages, " ") if under else ""
+    continued = multilingual_label("continued", languages, " ") if under else ""
     look = Look(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
     if len(named) > _MANY:
         look = replace(look, size=8.2, leading=10.6, pad=1.7)
     if letter.record["layout"] >= 4 and all(len(set(one["names"].values())) == 1 for one in named):
         across = 2 if len(named) > _ONE_COLUMN else 1
-        name = Column(both("name", languages), WIDTH / across - columns[0].width)
+        name = Column(multilingual_label("name", languages), WIDTH / across - columns[0].width)
         columns, rows = [columns[0], name] * across, list(_side_by_side(rows, across))
     return Table(columns, rows, look, before=10, after=4)
 
@@ -107,22 +107,24 @@ def _capital(text: str) -> str:
     return text[:1].upper() + text[1:]
 
 
-def _mandate(letter: Printed) -> Iterator[Block]:
+def _mandate(letter: LayoutContext) -> Iterator[Block]:
     mandate = (letter.record.get("mandate") or {}).get("text") or {}
     said = letter.said(mandate)
     if not said:
         return
-    yield heading(both("mandate", letter.languages), letter.main, level=2, before=14)
+    yield heading(multilingual_label("mandate", letter.languages), letter.main, level=2, before=14)
     for language, text in said:  # with what follows, so that no officer signs an empty page
         yield paragraph(text, language, size=9.5, after=4, keep=True)
 
 
-def countersignatures(letter: Printed) -> Iterator[Block]:
+def countersignatures(letter: LayoutContext) -> Iterator[Block]:
     """The officers, each with name, title, time and the digest of the evidence."""
     given = letter.record.get("countersignatures") or []
     if not given:
         return
-    yield heading(both("countersigned", letter.languages), letter.main, level=2, before=16, after=6)
+    yield heading(
+        multilingual_label("countersigned", letter.languages), letter.main, level=2, before=16, after=6
+    )
     stamp = letter.record["association"].get("stamp")
     if stamp:
         yield _stamp(letter, stamp)
@@ -135,38 +137,38 @@ def countersignatures(letter: Printed) -> Iterator[Block]:
         yield officer
 
 
-def _stamp(letter: Printed, stamp: Mapping[str, Any]) -> Drawing:
+def _stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> Drawing:
     """The association's seal, at the right of those who sign for it; it takes no height of its own."""
     wide, high = within(stamp, _STAMP, _STAMP)
     whose = letter.one(letter.record["association"]["names"], letter.main)
-    alternative = word("stamp", letter.main, association=whose)
+    alternative = label("stamp", letter.main, association=whose)
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
             sheet.picture(x + WIDTH - wide, top - high, wide, high, letter.picture(stamp))
 
     return Drawing(0.0, paint, keep=True)
 
 
-def _officer(letter: Printed, one: Mapping[str, Any], width: float, *, least: float) -> Drawing:
+def _officer(letter: LayoutContext, one: Mapping[str, Any], width: float, *, least: float) -> Drawing:
     """One officer, in lines of this width and a block of at least this height (points)."""
     main = letter.main
     step = leading(main)
     names = "  ".join(dict.fromkeys(text for _, text in letter.said(one["names"])))
     names = names or str(letter.one(one["names"], main))
     titles = both_texts(letter, one.get("title"))
-    said = [word("countersigned_at", each, at=instant(one["at"], each)) for each in letter.languages]
+    said = [label("countersigned_at", each, at=instant(one["at"], each)) for each in letter.languages]
     at = " / ".join(said)
     if sans(main).width(at) * 8.0 / 1000 > width:
         at = "\n".join(said)  # else a date is torn from its time
-    digest = f"{word('evidence_digest', main)}: {one['digest']}" if one.get("digest") else ""
+    digest = f"{label('evidence_digest', main)}: {one['digest']}" if one.get("digest") else ""
     lines = [(names, serif(main, bold=True), 11.0)]
     lines += [(titles, serif(main), 10.0)] if titles else []
     lines += [(text, sans(main), 8.0) for text in (at, digest) if text]
     broken = [(line, style, size) for text, style, size in lines for line in fitted(text, style, size, width)]
     height = max(sum(step if size > 9 else 12 for _, _, size in broken) + 6, least)
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         y = top - 12
         with sheet.marked(sheet.tags.root.add("P", language=main)):
             for line, style, size in broken:
@@ -179,6 +181,6 @@ def _officer(letter: Printed, one: Mapping[str, Any], width: float, *, least: fl
     return Drawing(height, paint, after=10, text=max(names, titles, key=len))
 
 
-def both_texts(letter: Printed, by_language: Mapping[str, Any] | None) -> str:
+def both_texts(letter: LayoutContext, by_language: Mapping[str, Any] | None) -> str:
     """The texts in the letter's languages on one line."""
     return " / ".join(text for _, text in letter.said(by_language))

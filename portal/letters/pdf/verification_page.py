@@ -7,9 +7,9 @@ from dataclasses import replace
 
 import segno
 
-from portal.letters.pdf.labels import both, instant, word
-from portal.letters.pdf.page_template import WIDTH, Printed, heading, particulars, small
-from portal.lib.pdf.canvas import Sheet
+from portal.letters.pdf.labels import instant, label, multilingual_label
+from portal.letters.pdf.page_template import WIDTH, LayoutContext, heading, particulars, small
+from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.pagination import Block, Drawing, NewPage, Text, paginate
 from portal.lib.pdf.tables import Table
 
@@ -18,7 +18,7 @@ _SIZES = (9.0, 8.6, 8.2, 7.8)
 """Of the type, the largest first: the page is one page, on whatever paper and in however many languages."""
 
 
-def proof(letter: Printed) -> Iterator[Block | NewPage]:
+def proof(letter: LayoutContext) -> Iterator[Block | NewPage]:
     """The page as blocks."""
     yield NewPage()
     whole = replace(letter.frame, first_top=letter.frame.top)
@@ -30,10 +30,10 @@ def proof(letter: Printed) -> Iterator[Block | NewPage]:
     yield from blocks
 
 
-def _page(letter: Printed, code: Drawing, size: float) -> Iterator[Block]:
+def _page(letter: LayoutContext, code: Drawing, size: float) -> Iterator[Block]:
     languages = letter.languages
-    title = both("proof", languages, "\n")
-    head = heading(title, letter.main, bookmark=word("proof", letter.main), narrow=_CODE + 16)
+    title = multilingual_label("proof", languages, "\n")
+    head = heading(title, letter.main, bookmark=label("proof", letter.main), narrow=_CODE + 16)
     yield head
     yield code
     own = (letter.record.get("seal") or {}).get("self_made")
@@ -45,7 +45,7 @@ def _page(letter: Printed, code: Drawing, size: float) -> Iterator[Block]:
             free -= _height(block)
             yield block
         for number, key in enumerate(checks, 1):
-            text = word(
+            text = label(
                 key,
                 language,
                 url=letter.record["verify_url"],
@@ -61,43 +61,45 @@ def _height(block: Text) -> float:
     return sum(block.measure(WIDTH)) + block.after
 
 
-def draft(letter: Printed, made_at: str) -> Iterator[Block | NewPage]:
+def draft(letter: LayoutContext, made_at: str) -> Iterator[Block | NewPage]:
     """What a draft has in place of that page. `made_at` is RFC 3339."""
     yield NewPage()
     yield heading(
-        both("draft_of", letter.languages, "\n"), letter.main, bookmark=word("draft_of", letter.main)
+        multilingual_label("draft_of", letter.languages, "\n"),
+        letter.main,
+        bookmark=label("draft_of", letter.main),
     )
     for language in letter.languages:
         at = instant(made_at, language)
         for text in (
-            word("draft", language),
-            word("draft_made", language, at=at),
-            word("draft_issue", language),
+            label("draft", language),
+            label("draft_made", language, at=at),
+            label("draft_issue", language),
         ):
             yield small(text, language, size=9, after=2.5)
         yield Drawing(4, lambda _sheet, _x, _top: None)
 
 
-def _words(letter: Printed, language: str) -> list[str]:
+def _words(letter: LayoutContext, language: str) -> list[str]:
     """What is proved and what is not, by the seal's own facts: nothing is promised that it lacks."""
     association = letter.one(letter.record["association"]["names"], language)
     seal = letter.record.get("seal") or {}
-    words = [word("proves", language, association=association), word("proves_not", language)]
+    words = [label("proves", language, association=association), label("proves_not", language)]
     if letter.rehearsal:
-        words.insert(0, word("rehearsal", language))
-    notes = [word("proves_self_made", language)] if seal.get("self_made") else []
-    notes.append(word("proves_time" if seal.get("timestamped") else "proves_no_time", language))
+        words.insert(0, label("rehearsal", language))
+    notes = [label("proves_self_made", language)] if seal.get("self_made") else []
+    notes.append(label("proves_time" if seal.get("timestamped") else "proves_no_time", language))
     joint = "" if language == "ja" else " "
     return [*words, joint.join(notes)]
 
 
-def _code(letter: Printed) -> Drawing:
+def _code(letter: LayoutContext) -> Drawing:
     """The QR code of the verify page's address, at the right of the words."""
     url = str(letter.record["verify_url"])
     matrix = [list(row) for row in segno.make(url, error="m", micro=False).matrix]
     side = _CODE / len(matrix)
 
-    def paint(sheet: Sheet, x: float, _top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, _top: float) -> None:
         left, upper = x + WIDTH - _CODE, letter.frame.top - 1.6
         squares = [
             f"{left + column * side:.3f} {upper - (row + 1) * side:.3f} {side:.3f} {side:.3f} re"
@@ -105,20 +107,20 @@ def _code(letter: Printed) -> Drawing:
             for column, dark in enumerate(modules)
             if dark
         ]
-        alternative = both("qr_alternative", letter.languages, " / ", url=url)
+        alternative = multilingual_label("qr_alternative", letter.languages, " / ", url=url)
         with sheet.marked(sheet.tags.root.add("Figure", alternative=alternative)):
             sheet.put(f"0 0 0 rg {' '.join(squares)} f")
 
     return Drawing(0.0, paint, keep=True)
 
 
-def _facts(letter: Printed) -> Iterator[Table]:
+def _facts(letter: LayoutContext) -> Iterator[Table]:
     record, languages = letter.record, letter.languages
     seal, log = record.get("seal") or {}, record.get("log") or {}
     revision = record["revision"]
     subject = str(seal.get("subject") or "")
     if seal.get("self_made"):
-        subject += f" ({both('seal_self_made', languages)})"
+        subject += f" ({multilingual_label('seal_self_made', languages)})"
     stamped = "time_third_party" if seal.get("timestamped") else "time_none"
     shown = [
         ("reference", letter.reference),
@@ -126,7 +128,7 @@ def _facts(letter: Printed) -> Iterator[Table]:
         ("verify", str(record["verify_url"])),
         (
             "revision",
-            word("revision_value", letter.main, number=revision["number"], digest=revision["digest"]),
+            label("revision_value", letter.main, number=revision["number"], digest=revision["digest"]),
         ),
         ("schedule_digest", str((record.get("schedule") or {}).get("digest") or "")),
         ("commitment", str(record.get("commitment") or "")),
@@ -134,6 +136,6 @@ def _facts(letter: Printed) -> Iterator[Table]:
         ("log_key", str(log.get("vkey") or "")),
         ("seal_subject", subject),
         ("seal_fingerprint", str(seal.get("fingerprint") or "")),
-        ("seal_time", both(stamped, languages)),
+        ("seal_time", multilingual_label(stamped, languages)),
     ]
-    yield particulars(letter, "facts", [(both(key, languages), value) for key, value in shown])
+    yield particulars(letter, "facts", [(multilingual_label(key, languages), value) for key, value in shown])

@@ -18,8 +18,16 @@ from typing import Final, NamedTuple
 from portal.lib.spreadsheets.writer import workbook
 
 COLUMNS: Final = (
-    "number", "owners_en", "owners_ja", "title", "title_ja", "title_en", "kind", "year", "identifiers",
-)  # fmt: skip
+    "number",
+    "owners_en",
+    "owners_ja",
+    "title",
+    "title_ja",
+    "title_en",
+    "kind",
+    "year",
+    "identifiers",
+)
 BETWEEN: Final = " | "
 """Between several owners, and between several identifiers, of one work."""
 

@@ -11,12 +11,12 @@ from datetime import datetime
 from typing import Any
 
 from portal.core.i18n.dates import on
-from portal.core.i18n.messages import Sentence, in_languages, say, say_n
+from portal.core.i18n.messages import LazyMessage, in_languages, msg, msg_plural
 
 
-def have_withdrawn(n: int) -> Sentence:
+def have_withdrawn(n: int) -> LazyMessage:
     """That a letter has fewer members behind it than it says."""
-    return say_n(
+    return msg_plural(
         "%(n)s member has withdrawn its approval since the letter got its number.",
         "%(n)s members have withdrawn their approval since the letter got its number.",
         n,
@@ -44,23 +44,23 @@ class Entry:
     members: int
 
     @property
-    def sentence(self) -> Sentence:
+    def sentence(self) -> LazyMessage:
         """What it says."""
         text = in_languages(self.text)
         said = {
-            "correction": say("Correction: %(text)s", text=text),
-            "withdrawal": say_n(
+            "correction": msg("Correction: %(text)s", text=text),
+            "withdrawal": msg_plural(
                 "The association no longer speaks for %(n)s member that withdrew. %(text)s",
                 "The association no longer speaks for %(n)s members that withdrew. %(text)s",
                 self.members,
                 text=text,
             ),
-            "unnaming": say(
+            "unnaming": msg(
                 "A member had its name taken off the public page. That changes neither its approval nor the "
                 "sealed file."
             ),
         }[self.kind]
-        return say(
+        return msg(
             "Register entry %(n)s of %(day)s (UTC). %(said)s",
             n=self.number,
             day=on(self.at.date()),
@@ -109,12 +109,14 @@ class Sequel:
         own = [one.names for one in self.names if one.names and one.withdrew_at is None]
         return own + [names for one in self.joined.values() for names in one.backers]
 
-    def sentences(self, *, withdrawals: bool = False) -> list[Sentence]:
+    def sentences(self, *, withdrawals: bool = False) -> list[LazyMessage]:
         """All of it in words; with *withdrawals* also that members withdrew, where nothing else says so."""
         said = [*self._of_first(), *self.own(withdrawals=withdrawals), *self._of_supplements()]
         if self.stands and (self.gone or self.joined):
             said.append(
-                say_n("%(n)s member stands behind it now.", "%(n)s members stand behind it now.", self.total)
+                msg_plural(
+                    "%(n)s member stands behind it now.", "%(n)s members stand behind it now.", self.total
+                )
             )
         return said
 
@@ -134,35 +136,35 @@ class Sequel:
             "entries": [{**vars(one), "at": f"{one.at:%Y-%m-%dT%H:%M:%SZ}"} for one in self.notices],
         }
 
-    def _of_first(self) -> Iterator[Sentence]:
+    def _of_first(self) -> Iterator[LazyMessage]:
         if self.first:
-            yield say(
+            yield msg(
                 "By this supplement members join the letter %(reference)s.", reference=self.first.reference
             )
             if not self.first.stands:
-                yield say("%(reference)s no longer stands.", reference=self.first.reference)
+                yield msg("%(reference)s no longer stands.", reference=self.first.reference)
 
-    def own(self, *, withdrawals: bool) -> Iterator[Sentence]:
+    def own(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
         """What is said of this letter alone, without those it is tied to."""
         if withdrawals and self.gone:
             yield have_withdrawn(self.gone)
         yield from (one.sentence for one in self.notices)
 
-    def _of_supplements(self) -> Iterator[Sentence]:
+    def _of_supplements(self) -> Iterator[LazyMessage]:
         for one in self.supplements:
             which = {"reference": one.reference}
             if not one.stands:
-                yield say("The supplement %(reference)s no longer stands.", **which)
+                yield msg("The supplement %(reference)s no longer stands.", **which)
             elif one.sequel is None:
-                yield say(
+                yield msg(
                     "The supplement %(reference)s is issued; it is not published, nor counted here.", **which
                 )
             else:
-                yield say_n(
+                yield msg_plural(
                     "%(n)s more member joined by the supplement %(reference)s.",
                     "%(n)s more members joined by the supplement %(reference)s.",
                     one.sequel.signed,
                     **which,
                 )
                 for said in one.sequel.own(withdrawals=True):
-                    yield say("Of %(reference)s: %(said)s", said=said, **which)
+                    yield msg("Of %(reference)s: %(said)s", said=said, **which)

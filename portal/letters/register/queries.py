@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.drafting import follow_ups
 from portal.letters.models import STANDING, Edition, Issue, Notice, NoticeKind
 from portal.letters.register.addenda import Entry, Name, Related, Sequel
@@ -67,7 +67,7 @@ def supplemented(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
     """
     sequel = sequel_of(session, numbered(session, first["reference"]), "addressee")
     if not sequel.stands:
-        raise Conflict(say("%(reference)s no longer stands.", reference=first["reference"]))
+        raise Conflict(msg("%(reference)s no longer stands.", reference=first["reference"]))
     return {
         **first,
         "before": sequel.total,

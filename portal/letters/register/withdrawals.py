@@ -13,9 +13,9 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.letters.models import Issue
 from portal.letters.record.schema import SHOWN, Consent, Edition
@@ -41,7 +41,7 @@ class Withdrawn:
     named: tuple[Withdrawal, ...] = ()
 
     @property
-    def sentence(self) -> Sentence:
+    def sentence(self) -> LazyMessage:
         """That the letter has fewer members behind it than it says."""
         return have_withdrawn(self.total)
 
@@ -87,9 +87,9 @@ def of_edition(session: Session, row: Issue, edition: str) -> Withdrawn:
     return replace(shown, total=len(gone))
 
 
-def departures(session: Session, act: Act, *, issue_id: str) -> tuple[tuple[Departure, ...], bool]:
+def departures(session: Session, act: Actor, *, issue_id: str) -> tuple[tuple[Departure, ...], bool]:
     """For staff: who withdrew, oldest first, and whether the quorum would be there without them."""
-    require(act, Permission.record_read)
+    require_permission(act, Permission.record_read)
     row = session.get(Issue, issue_id)
     if row is None:
         raise NotFound

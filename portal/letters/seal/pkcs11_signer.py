@@ -29,7 +29,7 @@ from pyhanko.sign.pkcs11 import PKCS11Signer
 from pyhanko.sign.signers import Signer
 from pyhanko_certvalidator.registry import SimpleCertificateStore
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.signer import BadSealKey, Sealer
 
 MAX_CHAIN: Final = 5
@@ -89,9 +89,12 @@ class _TokenSigner(Signer):
             whole = Mechanism.SHA256_RSA_PKCS, Mechanism.ECDSA_SHA256
             can = whole[key[Attribute.KEY_TYPE] != pkcs11.KeyType.RSA] in session.token.slot.get_mechanisms()
             inner = PKCS11Signer(
-                session, signing_cert=self.signing_cert, key_id=self._key_id, key_label=key[Attribute.LABEL],
+                session,
+                signing_cert=self.signing_cert,
+                key_id=self._key_id,
+                key_label=key[Attribute.LABEL],
                 use_raw_mechanism=not can,
-            )  # fmt: skip
+            )
             return bytes(await inner.async_sign_raw(data, digest_algorithm))
 
 
@@ -118,15 +121,15 @@ def _opened(token: Token) -> Iterator[tuple[Any, Any]]:
             raise BadSealKey(_WRONG_PIN) from error
         except pkcs11.PinLocked as error:
             raise BadSealKey(
-                say("The seal’s token is locked after wrong PINs; its maker’s tools can unlock it.")
+                msg("The seal’s token is locked after wrong PINs; its maker’s tools can unlock it.")
             ) from error
         except pkcs11.PKCS11Error as error:
             raise BadSealKey(
-                say("The seal’s token cannot be used (%(reason)s).", reason=_reason(error))
+                msg("The seal’s token cannot be used (%(reason)s).", reason=_reason(error))
             ) from error
 
 
-_WRONG_PIN: Final = say(
+_WRONG_PIN: Final = msg(
     "The seal’s token refuses the PIN in RENSHO_SEAL_PASSPHRASE. Set the right one before you start the "
     "portal again: the token locks itself after a few wrong ones."
 )
@@ -137,7 +140,7 @@ def _chosen(token: Token) -> Any:
         slots = pkcs11.lib(os.fspath(token.module)).get_slots(token_present=True)
     except pkcs11.PKCS11Error as error:
         raise BadSealKey(
-            say(
+            msg(
                 "RENSHO_SEAL_MODULE, %(path)s, is no PKCS#11 module that can be loaded (%(reason)s).",
                 path=token.module,
                 reason=_reason(error),
@@ -154,14 +157,14 @@ def _key(session: Any, token: Token) -> Any:
 
 
 _TOKENS: Final = (
-    say("There is no token with a key in RENSHO_SEAL_MODULE. Is it plugged in?"),
-    say("There is no token “%(name)s” (RENSHO_SEAL_TOKEN). There are: %(names)s."),
-    say("There are several tokens: %(names)s. Say in RENSHO_SEAL_TOKEN which one has the seal’s key."),
+    msg("There is no token with a key in RENSHO_SEAL_MODULE. Is it plugged in?"),
+    msg("There is no token “%(name)s” (RENSHO_SEAL_TOKEN). There are: %(names)s."),
+    msg("There are several tokens: %(names)s. Say in RENSHO_SEAL_TOKEN which one has the seal’s key."),
 )
 _KEYS: Final = (
-    say("The seal’s token holds no private key."),
-    say("The seal’s token holds no private key “%(name)s” (RENSHO_SEAL_KEY). It holds: %(names)s."),
-    say(
+    msg("The seal’s token holds no private key."),
+    msg("The seal’s token holds no private key “%(name)s” (RENSHO_SEAL_KEY). It holds: %(names)s."),
+    msg(
         "The seal’s token holds several private keys: %(names)s. Say in RENSHO_SEAL_KEY which one is the "
         "seal’s."
     ),
@@ -169,14 +172,14 @@ _KEYS: Final = (
 """What is said where there is none at all, none of the name, and more than one."""
 
 
-def _one(found: list[Any], name: str, name_of: Callable[[Any], str], said: tuple[Sentence, ...]) -> Any:
+def _one(found: list[Any], name: str, name_of: Callable[[Any], str], said: tuple[LazyMessage, ...]) -> Any:
     """The one of *name*, or the only one. Raises `BadSealKey`."""
     fitting = [one for one in found if not name or name_of(one) == name]
     if len(fitting) == 1:
         return fitting[0]
     sentence = said[0] if not found else said[2] if fitting else said[1]
     names = ", ".join(f"“{name_of(one)}”" for one in (fitting or found))
-    raise BadSealKey(Sentence(sentence.msgid, {"name": name, "names": names} if found else {}))
+    raise BadSealKey(LazyMessage(sentence.msgid, {"name": name, "names": names} if found else {}))
 
 
 def _reason(error: Exception) -> str:
@@ -193,7 +196,7 @@ def _in_file(path: Path | None) -> list[x509.Certificate]:
         return x509.load_pem_x509_certificates(path.read_bytes())
     except (OSError, ValueError) as error:
         raise BadSealKey(
-            say("RENSHO_SEAL_CERTIFICATES, %(path)s, is no PEM file with certificates.", path=path)
+            msg("RENSHO_SEAL_CERTIFICATES, %(path)s, is no PEM file with certificates.", path=path)
         ) from error
 
 
@@ -207,7 +210,7 @@ def _own(token: Token, key_id: bytes, found: Iterable[x509.Certificate]) -> x509
         if _is_signed(said, asyncio.run(signer.async_sign_raw(said, "sha256")), one):
             return one
     raise BadSealKey(
-        say(
+        msg(
             "There is no certificate for the key in the seal’s token, neither there nor in a file named by "
             "RENSHO_SEAL_CERTIFICATES."
         )

@@ -33,7 +33,7 @@ from pyhanko_certvalidator.registry import SimpleCertificateStore
 
 from portal.audit.keys import write_whole
 from portal.core.i18n.dates import on
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal import asn1_preload
 from portal.letters.seal.timestamps import Authority
 
@@ -47,7 +47,7 @@ SELF_MADE: Final = "SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE"
 class BadSealKey(Exception):  # noqa: N818 - it reads as what happened
     """The seal's key or its certificate is missing or cannot be used; says why, and what to do."""
 
-    def __init__(self, sentence: Sentence) -> None:
+    def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
         self.sentence = sentence
 
@@ -92,10 +92,10 @@ class Sealer:
         """Until when the certificate is valid (UTC)."""
         return self._certificate.not_valid_after_utc
 
-    def problem(self, at: datetime) -> Sentence | None:
+    def problem(self, at: datetime) -> LazyMessage | None:
         """Why nothing can be sealed at *at* (aware); None if it can be."""
         if at > self.not_after:
-            return say(
+            return msg(
                 "The seal’s certificate expired on %(day)s. Whoever runs the portal has to set a new one.",
                 day=on(self.not_after.date()),
             )
@@ -158,9 +158,12 @@ def change_passphrase(p12: Path, old: str, new: str) -> None:
     assert isinstance(found.key, rsa.RSAPrivateKey)  # as `make_self_made_ca` made it
     assert found.cert is not None
     sealed = pkcs12.serialize_key_and_certificates(
-        b"seal", found.key, found.cert.certificate, [one.certificate for one in found.additional_certs],
+        b"seal",
+        found.key,
+        found.cert.certificate,
+        [one.certificate for one in found.additional_certs],
         serialization.BestAvailableEncryption(new.encode()),
-    )  # fmt: skip
+    )
     write_whole(p12, sealed, 0o600, replace=True)
 
 
@@ -170,17 +173,17 @@ def load_sealer(p12: Path, passphrase: str) -> Sealer:
     try:
         bundle = pkcs12.load_pkcs12(p12.read_bytes(), passphrase.encode())
     except OSError as error:
-        raise BadSealKey(say("The seal’s file %(path)s cannot be read.", path=p12)) from error
+        raise BadSealKey(msg("The seal’s file %(path)s cannot be read.", path=p12)) from error
     except ValueError as error:
         raise BadSealKey(
-            say(
+            msg(
                 "The seal’s file %(path)s cannot be opened: it is no PKCS#12 file, or "
                 "RENSHO_SEAL_PASSPHRASE is not its passphrase.",
                 path=p12,
             )
         ) from error
     if bundle.cert is None or bundle.key is None:
-        raise BadSealKey(say("The seal’s file %(path)s holds no key with its certificate.", path=p12))
+        raise BadSealKey(msg("The seal’s file %(path)s holds no key with its certificate.", path=p12))
     certificate = _der(bundle.cert.certificate)
     chain = tuple(_der(one.certificate) for one in bundle.additional_certs)
     return Sealer(certificate, chain, _signer(bundle.key, certificate, chain), partial(_require, p12))
@@ -218,7 +221,7 @@ def _signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigne
 
 def _require(p12: Path) -> None:
     if not p12.is_file():
-        raise BadSealKey(say("The seal’s file %(path)s is not there.", path=p12))
+        raise BadSealKey(msg("The seal’s file %(path)s is not there.", path=p12))
 
 
 def _der(certificate: x509.Certificate) -> bytes:

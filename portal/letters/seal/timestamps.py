@@ -19,8 +19,8 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from pyhanko.sign.timestamps.api import TimeStamper
 from pyhanko.sign.validation.generic_cms import validate_sig_integrity
 
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 from portal.letters.seal import asn1_preload
 from portal.lib import http_client
 
@@ -30,7 +30,7 @@ SECONDS: Final = 10.0
 """How long an authority may take for one answer, from the connection to the last byte."""
 MAX_BYTES: Final = 64 * 1024
 """No time stamp with its certificates is larger."""
-_REACH: Final = http_client.Reach(loopback=True, private=True, plain=True)
+_REACH: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
 """Addresses are the operator's own setting, and what is answered is signed: plain http is usual here."""
 
 log = logging.getLogger(__name__)
@@ -111,9 +111,9 @@ def those_that_answer(urls: Sequence[str], seconds: float = SECONDS) -> Iterator
 
 
 def stamp(url: str, data: bytes) -> tuple[bytes, datetime]:
-    """The token (DER) of the authority at *url* over *data*, and the time in it. Raises `Refused`."""
+    """The token (DER) of the authority at *url* over *data*, and the time in it. Raises `PortalError`."""
     try:
         token = asyncio.run(Authority(url).async_timestamp(hashlib.sha256(data).digest(), "sha256"))
     except NoTimestamp as error:
-        raise Refused(say("No usable answer came (%(reason)s).", reason=error.__cause__)) from error
+        raise PortalError(msg("No usable answer came (%(reason)s).", reason=error.__cause__)) from error
     return token.dump(), token["content"]["encap_content_info"]["content"].parsed["gen_time"].native

@@ -16,7 +16,7 @@ from typing import Any, Final, TypeVar
 from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.images import GREY, PALETTE, RGB, Image, Photograph, Picture
 
 T = TypeVar("T")
@@ -64,24 +64,24 @@ class SealedPdf:
         """How many times the file was written to: 1, and 1 more for the seal."""
         return _guarded(lambda: int(self._reader.total_revisions))
 
-    def seal_problem(self, byte_range: tuple[int, int, int, int]) -> Sentence | None:
+    def seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
         """Why the file does not declare that its one signature forbids every change; None if it does."""
         return _guarded(lambda: self._seal_problem(byte_range))
 
-    def _seal_problem(self, byte_range: tuple[int, int, int, int]) -> Sentence | None:
+    def _seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
         from pyhanko.sign.fields import MDPPerm  # a third of the start of a check; most files are not signed
 
         found = self._reader.embedded_signatures
         if len(found) != 1 or tuple(int(number) for number in found[0].byte_range) != byte_range:
-            return say("The signature in the file’s form is not the one that was checked.")
+            return msg("The signature in the file’s form is not the one that was checked.")
         seal = found[0]
         if seal.docmdp_level != MDPPerm.NO_CHANGES:
-            return say("The signature does not forbid changes to the document.")
+            return msg("The signature does not forbid changes to the document.")
         permissions = _at(self._reader.root, "/Perms", {})
         declared = permissions.raw_get("/DocMDP") if "/DocMDP" in permissions else None
         field_value = seal.sig_field.raw_get("/V")
         if not isinstance(declared, generic.IndirectObject) or declared.reference != field_value.reference:
-            return say("The document does not declare the signature as its certification.")
+            return msg("The document does not declare the signature as its certification.")
         return None
 
     def claimed_time(self) -> str | None:
@@ -127,7 +127,7 @@ class SealedPdf:
 
     # --- the letter under the seal ----------------------------------------------------------------
 
-    def differs_from(self, rendered: bytes) -> Sentence | None:
+    def differs_from(self, rendered: bytes) -> LazyMessage | None:
         """How the document differs from *rendered* plus a seal; None if it does not.
 
         Usually *rendered* is simply what the file begins with. Where it is not, because another zlib
@@ -135,9 +135,9 @@ class SealedPdf:
         """
         return _guarded(lambda: self._differs_from(rendered))
 
-    def _differs_from(self, rendered: bytes) -> Sentence | None:
+    def _differs_from(self, rendered: bytes) -> LazyMessage | None:
         if self._reader.total_revisions != 2:
-            return say(
+            return msg(
                 "The file was written to %(n)s times after it was made.", n=self._reader.total_revisions - 1
             )
         own = PdfFileReader(io.BytesIO(rendered), strict=True)
@@ -147,10 +147,10 @@ class SealedPdf:
         if letter != rendered and not (
             _same_objects(own, first) and _bones(rendered, own.xrefs, own) == _bones(letter, tables, first)
         ):
-            return say("The pages are not those that the embedded record gives.")
+            return msg("The pages are not those that the embedded record gives.")
         return self._update_problem(first)
 
-    def _update_problem(self, first: Any) -> Sentence | None:
+    def _update_problem(self, first: Any) -> LazyMessage | None:
         """The seal's update may add objects, and to the catalogue and one page what announces them."""
         reader = self._reader
         known = reader.xrefs.explicit_refs_in_revision(0)
@@ -173,16 +173,16 @@ class SealedPdf:
                     and _one_more(old, new)
                 )
             if not same:
-                return say("The sealed file changes parts of the letter itself.")
+                return msg("The sealed file changes parts of the letter itself.")
         if reader.xrefs.refs_freed_in_revision(1) or _entry(reader) != _entry(first):
-            return say("The sealed file changes parts of the letter itself.")
+            return msg("The sealed file changes parts of the letter itself.")
         if any(isinstance(reader.get_object(ref), generic.StreamObject) for ref in new_here - known):
-            return say("The seal brings along something that is no part of a seal.")
+            return msg("The seal brings along something that is no part of a seal.")
         return None
 
     # --- behind the letter, in an archival copy ---------------------------------------------------
 
-    def behind_problem(self, size: int) -> Sentence | None:
+    def behind_problem(self, size: int) -> LazyMessage | None:
         """Whether behind the first *size* bytes, a letter, there is more than what its seal is checked with.
 
         That is validation data, which no page shows, and time stamps that show nothing (ETSI EN 319 142-1,
@@ -190,7 +190,7 @@ class SealedPdf:
         """
         return _guarded(lambda: self._behind_problem(size))
 
-    def _behind_problem(self, size: int) -> Sentence | None:
+    def _behind_problem(self, size: int) -> LazyMessage | None:
         reader, tables = self._reader, self._reader.xrefs
         revisions = range(tables.total_revisions)
         own = [number for number in revisions if tables.get_startxref_for_revision(number) < size]
@@ -201,7 +201,7 @@ class SealedPdf:
         freed = any(tables.refs_freed_in_revision(number) for number in later)
         stamped = all(_only_stamped(letter.get_object(ref), reader.get_object(ref)) for ref in touched)
         if freed or not stamped or _entry(reader) != _entry(letter):
-            return say("Behind the letter there is more than what its seal is checked with in later years.")
+            return msg("Behind the letter there is more than what its seal is checked with in later years.")
         return None
 
 

@@ -9,14 +9,14 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.models import Edition, Issue
 from portal.letters.verification.steps import ISSUED
 
 
-def problems(session: Session, act: Act) -> Iterator[Sentence]:
+def problems(session: Session, act: Actor) -> Iterator[LazyMessage]:
     """The editions whose file, schedule or record is not the one that was logged when it was issued."""
     query = sa.select(Edition, Issue.reference).join(Issue, Issue.id == Edition.issue_id)
     for edition, reference in session.execute(query.execution_options(yield_per=20)).tuples():
@@ -29,7 +29,7 @@ def problems(session: Session, act: Act) -> Iterator[Sentence]:
             "schedule": edition.schedule_digest,
         }
         if told != found:
-            yield say(
+            yield msg(
                 "The log knows another letter than %(reference)s, %(edition)s edition.",
                 reference=reference,
                 edition=edition.edition,

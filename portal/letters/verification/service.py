@@ -17,13 +17,13 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import integrity, log
 from portal.core import errors
-from portal.core.actor import Act, system_act
-from portal.core.errors import NotFound, Refused
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, system_actor
+from portal.core.errors import NotFound, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.identity.rate_limits import enter, limits
 from portal.jobs import queue
 from portal.letters import service
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.register.withdrawals import Withdrawn
 from portal.letters.service import RegisterEntry
 from portal.letters.verification.signature import certificates_in
@@ -46,14 +46,14 @@ UNKNOWN_SECONDS = 8
 _one_check = threading.BoundedSemaphore(1)
 
 
-class Busy(Refused):
+class Busy(PortalError):
     """Another file is being checked by this process; to be tried again."""
 
     status = 503
     code = "busy"
 
     def __init__(self) -> None:
-        super().__init__(say("Many files are being checked now; try again in a minute."))
+        super().__init__(msg("Many files are being checked now; try again in a minute."))
 
 
 @dataclass(frozen=True)
@@ -77,7 +77,7 @@ class Checked:
         marks = {"passed": "ok ", "failed": "NO ", "not_possible": " - "}
         yield self.verdict.sentence.render(language)
         if self.entry and (later := self.entry.successor):
-            yield say("See %(reference)s, which has taken its place.", reference=later).render(language)
+            yield msg("See %(reference)s, which has taken its place.", reference=later).render(language)
         facts = self.verdict.facts
         for key in ("reference", "edition", "date", "total", "sha256", "signer", "signed_at", "reason"):
             if facts.get(key) is not None:
@@ -120,19 +120,19 @@ def _register(digest: str) -> RegisterEntry | None:
     return db.read(lambda session, _act: service.register_lookup(session, digest), system_act_now())
 
 
-def system_act_now() -> Act:
+def system_act_now() -> Actor:
     """The portal's own act, now."""
     from datetime import UTC, datetime
 
-    return system_act(datetime.now(UTC))
+    return system_actor(datetime.now(UTC))
 
 
-def throttle(session: Session, act: Act, limit: str = "verify") -> None:
+def throttle(session: Session, act: Actor, limit: str = "verify") -> None:
     """Count one check of this corner of the network. Raises `TooMany`."""
     enter(session, act, limits=limits(limit, act))
 
 
-def count_check(act: Act, limit: str = "verify") -> None:
+def count_check(act: Actor, limit: str = "verify") -> None:
     """Count one check, as `throttle` does, where that can be written down. Raises `TooMany`.
 
     A database that takes nothing (its disk is full, its standby gone) is no reason to tell nobody whether a
@@ -144,7 +144,7 @@ def count_check(act: Act, limit: str = "verify") -> None:
         logging.getLogger(__name__).exception("a check is not counted")
 
 
-def look_up(act: Act, reference: str) -> RegisterEntry | None:
+def look_up(act: Actor, reference: str) -> RegisterEntry | None:
     """What a reference alone tells (`service.by_reference`). Raises `TooMany`.
 
     A published letter is everybody's, and may be in the news; trying other numbers is counted.
@@ -155,7 +155,7 @@ def look_up(act: Act, reference: str) -> RegisterEntry | None:
     return entry
 
 
-def check_upload(data: bytes, *, house: House) -> Checked:
+def check_upload(data: bytes, *, house: Installation) -> Checked:
     """The verdict on an uploaded file. Bytes that are registered are answered from the register.
 
     Everything else is parsed in a process of its own with limits, and deleted when that ends; one at a
@@ -176,7 +176,7 @@ def check_upload(data: bytes, *, house: House) -> Checked:
         _one_check.release()
 
 
-def _check_stranger(data: bytes, *, house: House) -> Checked:
+def _check_stranger(data: bytes, *, house: Installation) -> Checked:
     with tempfile.TemporaryDirectory(prefix="rensho-check-") as folder:
         path = Path(folder) / "upload"
         path.write_bytes(data)
@@ -186,7 +186,7 @@ def _check_stranger(data: bytes, *, house: House) -> Checked:
 def check_file(
     path: Path,
     *,
-    house: House,
+    house: Installation,
     offline: bool = False,
     certificate: str | None = None,
     vkey: str | None = None,
@@ -226,7 +226,7 @@ def check_file_offline(
     return Checked(verdict, None)
 
 
-def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: House) -> str:
+def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: Installation) -> str:
     """The certificates (PEM) that a registered letter is checked with; *read* gives its file.
 
     Those of today; or those in the letter, where the seal's key was another one when it was sealed.
@@ -236,7 +236,7 @@ def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: Hou
     return certificates_in(read())
 
 
-def _letter_in(path: Path, entry: RegisterEntry, size: int, *, house: House) -> Checked:
+def _letter_in(path: Path, entry: RegisterEntry, size: int, *, house: Installation) -> Checked:
     """The steps on the letter that an archival copy begins with: the register has the copy as a whole."""
     with tempfile.TemporaryDirectory(prefix="rensho-check-") as folder:
         letter = Path(folder) / "letter"
@@ -264,21 +264,21 @@ def proof_of(session: Session, issue_id: str, *, copy: int = 0) -> str:
         found = log.proof_for(session, ISSUED, issue_id, vkey=service.log_key_of(session, issue_id))
     if found is None:
         raise NotFound(
-            say("The log has not been signed since the letter was issued; try again in a few seconds.")
+            msg("The log has not been signed since the letter was issued; try again in a few seconds.")
         )
     return found.text()
 
 
-def seal_health(house: House, at: datetime) -> list[tuple[bool, Sentence]]:
+def seal_health(house: Installation, at: datetime) -> list[tuple[bool, LazyMessage]]:
     """Whether the seal can be used at *at* and for how long: each finding with whether it is good."""
     problem, left = house.sealer.problem(at), house.sealer.not_after - at
     if problem is not None:
         return [(False, problem)]
-    findings = [(True, say("The seal’s certificate is valid for %(n)s more days.", n=left.days))]
+    findings = [(True, msg("The seal’s certificate is valid for %(n)s more days.", n=left.days))]
     if left < EXPIRY_WARNING:
-        findings = [(False, say("The seal’s certificate expires in %(n)s days.", n=left.days))]
+        findings = [(False, msg("The seal’s certificate expires in %(n)s days.", n=left.days))]
     if house.sealer.self_made:
-        told = say(
+        told = msg(
             "No certificate authority vouches for the seal’s certificate; fine for trying out, not for real "
             "letters."
         )
@@ -286,16 +286,16 @@ def seal_health(house: House, at: datetime) -> list[tuple[bool, Sentence]]:
     return findings
 
 
-def health(session: Session, act: Act, *, house: House) -> list[tuple[bool, Sentence]]:
+def health(session: Session, act: Actor, *, house: Installation) -> list[tuple[bool, LazyMessage]]:
     """What `rensho doctor` reports: each finding with whether it is good."""
-    findings: list[tuple[bool, Sentence]] = []
+    findings: list[tuple[bool, LazyMessage]] = []
     checked = integrity.check(session, house.log_key)
     if checked.is_sound:
-        findings.append((True, say("The log is whole: %(n)s entries.", n=log.size(session))))
+        findings.append((True, msg("The log is whole: %(n)s entries.", n=log.size(session))))
     findings += [(False, problem) for problem in checked.problems]
     findings += seal_health(house, act.at)
     findings += [
-        (False, say("Work in the background fails: %(job)s", job=job))
+        (False, msg("Work in the background fails: %(job)s", job=job))
         for job in queue.in_trouble(session, act)
     ]
     return findings

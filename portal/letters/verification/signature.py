@@ -22,7 +22,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal import asn1_preload
 
 asn1_preload.ready()
@@ -40,7 +40,7 @@ _ECDSA_SHA256: Final = bytes.fromhex("300a06082a8648ce3d040302")
 class BadSignature(Exception):  # noqa: N818 - it reads as what happened
     """The signature is not the pinned key's over these bytes, or not written the way the seal writes it."""
 
-    def __init__(self, sentence: Sentence) -> None:
+    def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
         self.sentence = sentence
 
@@ -90,18 +90,18 @@ def find(data: bytes) -> list[Place]:
     return places + [Place(0, 0, 0)] * (data.count(b"/ByteRange") - len(places))
 
 
-def hole_problem(data: bytes, place: Place) -> Sentence | None:
+def hole_problem(data: bytes, place: Place) -> LazyMessage | None:
     """Why the signed ranges are not the whole file with one gap for the signature; None if they are."""
     if not 0 < place.start < place.end <= len(data):
-        return say("The signed ranges are not the beginning and the end of the file.")
+        return msg("The signed ranges are not the beginning and the end of the file.")
     if place.end + place.rest != len(data):
-        return say(
+        return msg(
             "%(bytes)s bytes of the file are not covered by the signature: something was added or cut off.",
             bytes=abs(len(data) - place.end - place.rest),
         )
     hole = data[place.start : place.end]
     if hole[:1] != b"<" or hole[-1:] != b">" or not _HEX.fullmatch(hole[1:-1]) or len(hole) % 2:
-        return say("Between the signed ranges there is something else than a signature.")
+        return msg("Between the signed ranges there is something else than a signature.")
     return None
 
 
@@ -114,7 +114,7 @@ def check(data: bytes, place: Place, pinned: Pinned) -> str | None:
     der = _der(data, place)
     info, signer = _signer(der)
     if not is_signed_with(data, place, pinned):
-        raise BadSignature(say("The file is signed with another certificate than the association’s."))
+        raise BadSignature(msg("The file is signed with another certificate than the association’s."))
     ranges = data[: place.start] + data[place.end : place.end + place.rest]
     try:
         _check_attributes(signer, sha256(ranges).digest(), pinned)
@@ -122,7 +122,7 @@ def check(data: bytes, place: Place, pinned: Pinned) -> str | None:
         _check_form(der, info, signer, pinned)
         return _timestamp(signer)
     except (ValueError, TypeError, KeyError, IndexError) as error:  # asn1crypto parses late
-        raise BadSignature(say("The signature cannot be read.")) from error
+        raise BadSignature(msg("The signature cannot be read.")) from error
 
 
 def is_signed_with(data: bytes, place: Place, pinned: Pinned) -> bool:
@@ -141,7 +141,7 @@ def certificates_in(data: bytes) -> str:
     """
     places = find(data)
     if len(places) != 1:
-        raise BadSignature(say("There is not exactly one signer."))
+        raise BadSignature(msg("There is not exactly one signer."))
     info, _ = _signer(_der(data, places[0]))
     return "".join(pem.armor("CERTIFICATE", der).decode() for der in _certificates(info))
 
@@ -164,9 +164,9 @@ def _der(data: bytes, place: Place) -> bytes:
         content = cms.ContentInfo.load(raw)
         der = bytes(content.dump())
     except (ValueError, TypeError) as error:
-        raise BadSignature(say("The signature cannot be read.")) from error
+        raise BadSignature(msg("The signature cannot be read.")) from error
     if raw[: len(der)] != der or raw[len(der) :].strip(b"\x00"):
-        raise BadSignature(say("There is something behind the signature, in the space left for it."))
+        raise BadSignature(msg("There is something behind the signature, in the space left for it."))
     return der
 
 
@@ -175,14 +175,14 @@ def _signer(der: bytes) -> tuple[Any, Any]:
     try:
         content = cms.ContentInfo.load(der, strict=True)
         if content["content_type"].native != "signed_data":
-            raise BadSignature(say("The signature cannot be read."))
+            raise BadSignature(msg("The signature cannot be read."))
         info = content["content"]
         signers = info["signer_infos"]
         if len(signers) != 1:
-            raise BadSignature(say("There is not exactly one signer."))
+            raise BadSignature(msg("There is not exactly one signer."))
         return info, signers[0]
     except (ValueError, TypeError, KeyError) as error:
-        raise BadSignature(say("The signature cannot be read.")) from error
+        raise BadSignature(msg("The signature cannot be read.")) from error
 
 
 def _certificates(info: Any) -> list[bytes]:
@@ -196,16 +196,16 @@ def _check_attributes(signer: Any, digest: bytes, pinned: Pinned) -> None:
     for attribute in signer["signed_attrs"] or ():
         name = attribute["type"].native
         if name in attributes or len(attribute["values"]) != 1:
-            raise BadSignature(say("The signature is written in another way than the seal writes it."))
+            raise BadSignature(msg("The signature is written in another way than the seal writes it."))
         attributes[name] = attribute["values"][0]
     needed = {"content_type", "message_digest", "signing_certificate_v2"}
     if not needed <= attributes.keys() or attributes["content_type"].native != "data":
-        raise BadSignature(say("The signature does not say what it signs."))
+        raise BadSignature(msg("The signature does not say what it signs."))
     if attributes["message_digest"].native != digest:
-        raise BadSignature(say("The signed part of the file has been changed since it was signed."))
+        raise BadSignature(msg("The signed part of the file has been changed since it was signed."))
     certificate = attributes["signing_certificate_v2"]["certs"][0]
     if certificate["cert_hash"].native != sha256(pinned.certificate).digest():
-        raise BadSignature(say("The file is signed with another certificate than the association’s."))
+        raise BadSignature(msg("The file is signed with another certificate than the association’s."))
 
 
 def _check_key(signer: Any, pinned: Pinned) -> None:
@@ -219,9 +219,9 @@ def _check_key(signer: Any, pinned: Pinned) -> None:
         elif isinstance(key, ec.EllipticCurvePublicKey) and algorithm == _ECDSA_SHA256:
             key.verify(signature, signed, ec.ECDSA(hashes.SHA256()))
         else:
-            raise BadSignature(say("The signature uses another algorithm than the seal’s."))
+            raise BadSignature(msg("The signature uses another algorithm than the seal’s."))
     except InvalidSignature as error:
-        raise BadSignature(say("The signature is not one made with the association’s key.")) from error
+        raise BadSignature(msg("The signature is not one made with the association’s key.")) from error
 
 
 def _check_form(der: bytes, info: Any, signer: Any, pinned: Pinned) -> None:
@@ -256,7 +256,7 @@ def _check_form(der: bytes, info: Any, signer: Any, pinned: Pinned) -> None:
         or sorted(certificates) != sorted((pinned.certificate, *pinned.others))
         or [one["type"].native for one in unsigned or ()] not in ([], ["signature_time_stamp_token"])
     ):
-        raise BadSignature(say("The signature is written in another way than the seal writes it."))
+        raise BadSignature(msg("The signature is written in another way than the seal writes it."))
 
 
 def _tlv(tag: int, *parts: bytes) -> bytes:
@@ -280,11 +280,11 @@ def _timestamp(signer: Any) -> str | None:
             expected = sha256(signer["signature"].native).digest()
             moment: datetime = content["gen_time"].native
         except (AssertionError, ValueError, TypeError, KeyError) as error:
-            raise BadSignature(say("The time stamp cannot be read.")) from error
+            raise BadSignature(msg("The time stamp cannot be read.")) from error
         if (
             imprint["hash_algorithm"]["algorithm"].native != "sha256"
             or imprint["hashed_message"].native != expected
         ):
-            raise BadSignature(say("The time stamp is of another signature."))
+            raise BadSignature(msg("The time stamp is of another signature."))
         return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
     return None

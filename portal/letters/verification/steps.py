@@ -11,7 +11,7 @@ from typing import Any, Final
 from portal.audit import merkle
 from portal.audit.signed_note import NoteError, TlogProof, Verifier
 from portal.core.digest import canonical, digest_bytes
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.record import images
 from portal.letters.record.schedule import read_schedule
 from portal.letters.record.schema import FORMAT
@@ -31,9 +31,17 @@ from portal.lib.pdf.images import Image
 MAX_BYTES: Final = 64 * 1024 * 1024
 """No letter of ours is larger; a larger file is not read."""
 RECORD_FACTS: Final = (
-    "reference", "edition", "date", "rehearsal", "association", "addressee", "total", "named", "works",
+    "reference",
+    "edition",
+    "date",
+    "rehearsal",
+    "association",
+    "addressee",
+    "total",
+    "named",
+    "works",
     "draft",
-)  # fmt: skip
+)
 """The facts that come from a record (`record_facts`)."""
 MAX_FACTS: Final = 1_000_000
 """Characters of JSON that a record may make us hand on; thirty-six names take some thousands."""
@@ -73,8 +81,8 @@ def file_steps(
 ) -> tuple[list[Step], dict[str, Any], bool]:
     """The five steps without the register, the facts, and whether the file claims to be of ours."""
     if len(data) > MAX_BYTES:
-        step = _failed(StepName.signature, say("The file is larger than any letter."))
-        return [step, *(_no(name, say("The file was not read.")) for name in list(StepName)[2:])], {}, False
+        step = _failed(StepName.signature, msg("The file is larger than any letter."))
+        return [step, *(_no(name, msg("The file was not read.")) for name in list(StepName)[2:])], {}, False
     try:
         pinned = Pinned.parse(certificate_pem) if certificate_pem else None
     except ValueError:
@@ -158,7 +166,7 @@ def _signature(case: _Case) -> Step:
     if len(case.places) != 1:
         return _failed(name, _count(len(case.places)))
     if case.pinned is None:
-        return _no(name, say("The association’s certificate is not given, or cannot be read."))
+        return _no(name, msg("The association’s certificate is not given, or cannot be read."))
     try:
         stamp = check(case.data, case.places[0], case.pinned)
     except BadSignature as error:
@@ -174,14 +182,14 @@ def _signature(case: _Case) -> Step:
     if claimed is not None and not (
         certificate.not_valid_before_utc <= datetime.fromisoformat(claimed) <= certificate.not_valid_after_utc
     ):
-        return _failed(name, say("The claimed time of signing is outside of the certificate’s validity."))
-    return _passed(name, say("One signature, made with the association’s key."))
+        return _failed(name, msg("The claimed time of signing is outside of the certificate’s validity."))
+    return _passed(name, msg("One signature, made with the association’s key."))
 
 
-def _count(number: int) -> Sentence:
+def _count(number: int) -> LazyMessage:
     if number == 0:
-        return say("The file is not signed.")
-    return say("The file has %(n)s signatures; a letter has exactly one.", n=number)
+        return msg("The file is not signed.")
+    return msg("The file has %(n)s signatures; a letter has exactly one.", n=number)
 
 
 def _coverage(case: _Case) -> Step:
@@ -195,18 +203,18 @@ def _coverage(case: _Case) -> Step:
         try:
             problem = SealedPdf(case.copy).behind_problem(len(case.data))
         except Unreadable:
-            problem = say("The file’s structure cannot be read.")
+            problem = msg("The file’s structure cannot be read.")
         if problem is not None:
             return _failed(name, problem)
         return _passed(
             name,
-            say(
+            msg(
                 "Every byte of the letter is covered by the signature. The %(bytes)s bytes behind it are for "
                 "checking it in later years; the log’s entry names them.",
                 bytes=len(case.copy) - len(case.data),
             ),
         )
-    return _passed(name, say("Every byte of the file is covered by the signature."))
+    return _passed(name, msg("Every byte of the file is covered by the signature."))
 
 
 def _docmdp(case: _Case) -> Step:
@@ -214,24 +222,24 @@ def _docmdp(case: _Case) -> Step:
     if len(case.places) != 1:
         return _no(name, _count(len(case.places)))
     if case.pdf is None:
-        return _failed(name, say("The file’s structure cannot be read."))
+        return _failed(name, msg("The file’s structure cannot be read."))
     place = case.places[0]
     try:
         problem = case.pdf.seal_problem((0, place.start, place.end, place.rest))
     except Unreadable:
-        problem = say("The file’s structure cannot be read.")
+        problem = msg("The file’s structure cannot be read.")
     if problem is not None:
         return _failed(name, problem)
-    return _passed(name, say("The seal forbids any change to the document."))
+    return _passed(name, msg("The seal forbids any change to the document."))
 
 
 def _record(case: _Case) -> Step:
     name = StepName.record
     if case.pdf is None:
-        return _failed(name, say("The file’s structure cannot be read."))
+        return _failed(name, msg("The file’s structure cannot be read."))
     if case.projection is None:
         return _failed(
-            name, say("The file does not embed a record and a schedule, or something besides them.")
+            name, msg("The file does not embed a record and a schedule, or something besides them.")
         )
     problem = _record_problem(case, case.projection)
     if problem is not None:
@@ -242,41 +250,41 @@ def _record(case: _Case) -> Step:
         rendered = case.render(case.projection, case.schedule, case.pdf.pictures(drawn))
         problem = case.pdf.differs_from(rendered)
     except Unreadable:
-        problem = say("The file’s structure cannot be read.")
+        problem = msg("The file’s structure cannot be read.")
     except Exception:  # noqa: BLE001
-        problem = say("No letter can be made from the embedded record.")
+        problem = msg("No letter can be made from the embedded record.")
     if problem is not None:
         return _failed(name, problem)
-    return _passed(name, say("Made again from the embedded record, the document is the same."))
+    return _passed(name, msg("Made again from the embedded record, the document is the same."))
 
 
-def _record_problem(case: _Case, projection: Mapping[str, Any]) -> Sentence | None:
+def _record_problem(case: _Case, projection: Mapping[str, Any]) -> LazyMessage | None:
     """What is wrong with the embedded files themselves."""
     try:
         if canonical(projection) != case.projection_bytes:
-            return say("The embedded record is not in its canonical form.")
+            return msg("The embedded record is not in its canonical form.")
         told, rows = projection["schedule"], len(read_schedule(case.schedule))
         if (told["digest"], told["rows"]) != (digest_bytes(case.schedule), rows):
-            return say("The embedded schedule is not the one the record names.")
+            return msg("The embedded schedule is not the one the record names.")
         fingerprint, is_stamped = projection["seal"]["fingerprint"], projection["seal"]["timestamped"]
     except (ValueError, KeyError, TypeError):
-        return say("The embedded record cannot be read.")
+        return msg("The embedded record cannot be read.")
     if case.pinned is not None and fingerprint != case.pinned.fingerprint:
-        return say("The record names another certificate as its seal’s.")
+        return msg("The record names another certificate as its seal’s.")
     # A time stamp stands beside the signature, not under it: anybody can add one or take it away.
     if "timestamp" in case.facts and (case.facts["timestamp"] is not None) is not is_stamped:
-        return say("The record and the signature do not agree on whether there is a time stamp.")
+        return msg("The record and the signature do not agree on whether there is a time stamp.")
     return None
 
 
 def _log(case: _Case, log_vkey: str | None, proof_text: str | None) -> Step:
     name = StepName.log
     if not log_vkey or not proof_text:
-        return _no(name, say("The log’s key or the letter’s proof is not given."))
+        return _no(name, msg("The log’s key or the letter’s proof is not given."))
     try:
         verifier, proof = Verifier.parse(log_vkey.strip()), TlogProof.parse(proof_text)
         if proof.extra is None:
-            return _failed(name, say("The proof does not carry the entry."))
+            return _failed(name, msg("The proof does not carry the entry."))
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra), verifier)
     except NoteError as error:
         return _failed(name, error.sentence)
@@ -286,7 +294,7 @@ def _log(case: _Case, log_vkey: str | None, proof_text: str | None) -> Step:
         return _failed(name, problem)
     return _passed(
         name,
-        say(
+        msg(
             "Entry %(index)s of the log %(origin)s is about exactly this file.",
             index=proof.index,
             origin=verifier.name,
@@ -294,43 +302,46 @@ def _log(case: _Case, log_vkey: str | None, proof_text: str | None) -> Step:
     )
 
 
-def _entry_problem(case: _Case, data: bytes, verifier: Verifier) -> Sentence | None:
+def _entry_problem(case: _Case, data: bytes, verifier: Verifier) -> LazyMessage | None:
     """Why the entry, which is in the log, is not about this file; None if it is."""
     try:
         entry = json.loads(data)
         payload = entry["payload"]
         editions = {one["file"]: (edition, one) for edition, one in payload["editions"].items()}
         if entry["kind"] != (ARCHIVED if case.copy else ISSUED):
-            return say("The entry is not about the issue of a letter.")
+            return msg("The entry is not about the issue of a letter.")
         if case.digest not in editions:
-            return say("The entry is about another file: this one differs from the one issued.")
+            return msg("The entry is about another file: this one differs from the one issued.")
         edition, one = editions[case.digest]
         told = (edition, payload["reference"], payload["commitment"], one["projection"], one["schedule"])
         if case.projection is not None:
             own = case.projection
             seen = (
-                own["edition"], own["reference"], own["commitment"],
-                digest_bytes(case.projection_bytes), digest_bytes(case.schedule),
-            )  # fmt: skip
+                own["edition"],
+                own["reference"],
+                own["commitment"],
+                digest_bytes(case.projection_bytes),
+                digest_bytes(case.schedule),
+            )
             if told != seen or own["rehearsal"] is not payload["rehearsal"]:
-                return say("The entry and the embedded record contradict each other.")
+                return msg("The entry and the embedded record contradict each other.")
             # A copy may be from when the log had another key; the letter in it is checked by itself.
             if own["log"]["vkey"] != verifier.vkey and not (
                 case.copy and own["log"]["origin"] == verifier.name
             ):
-                return say("The record names another log.")
+                return msg("The record names another log.")
     except (ValueError, KeyError, TypeError, AttributeError):
-        return say("The entry cannot be read.")
+        return msg("The entry cannot be read.")
     return None
 
 
-def _passed(name: StepName, sentence: Sentence) -> Step:
+def _passed(name: StepName, sentence: LazyMessage) -> Step:
     return Step(name, Outcome.passed, sentence)
 
 
-def _failed(name: StepName, sentence: Sentence) -> Step:
+def _failed(name: StepName, sentence: LazyMessage) -> Step:
     return Step(name, Outcome.failed, sentence)
 
 
-def _no(name: StepName, sentence: Sentence) -> Step:
+def _no(name: StepName, sentence: LazyMessage) -> Step:
     return Step(name, Outcome.not_possible, sentence)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 class StepName(StrEnum):
@@ -49,33 +49,33 @@ class Step:
 
     name: StepName
     outcome: Outcome
-    sentence: Sentence
+    sentence: LazyMessage
 
 
-_TITLES: Final[Mapping[StepName, Sentence]] = {
-    StepName.register: say("The register of issued letters"),
-    StepName.signature: say("The association’s signature"),
-    StepName.coverage: say("The signature covers the whole file"),
-    StepName.docmdp: say("Sealed against any change"),
-    StepName.record: say("The pages say what the embedded record says"),
-    StepName.log: say("The entry in the public log"),
+_TITLES: Final[Mapping[StepName, LazyMessage]] = {
+    StepName.register: msg("The register of issued letters"),
+    StepName.signature: msg("The association’s signature"),
+    StepName.coverage: msg("The signature covers the whole file"),
+    StepName.docmdp: msg("Sealed against any change"),
+    StepName.record: msg("The pages say what the embedded record says"),
+    StepName.log: msg("The entry in the public log"),
 }
 
 
-def step_title(name: StepName) -> Sentence:
+def step_title(name: StepName) -> LazyMessage:
     """What a step is about, for a page or a terminal."""
     return _TITLES[name]
 
 
-_FINDINGS: Final[Mapping[Finding, Sentence]] = {
-    Finding.genuine: say("This file is genuine: it is, byte for byte, a letter the association issued."),
-    Finding.altered: say(
+_FINDINGS: Final[Mapping[Finding, LazyMessage]] = {
+    Finding.genuine: msg("This file is genuine: it is, byte for byte, a letter the association issued."),
+    Finding.altered: msg(
         "This file is not genuine. It looks like a letter of the association, but it is not the one issued."
     ),
-    Finding.unknown: say("Nothing shows that this file is a letter of the association."),
-    Finding.superseded: say("The association issued this letter, but a later one has taken its place."),
-    Finding.withdrawn: say("The association issued this letter and has withdrawn it."),
-    Finding.draft: say(
+    Finding.unknown: msg("Nothing shows that this file is a letter of the association."),
+    Finding.superseded: msg("The association issued this letter, but a later one has taken its place."),
+    Finding.withdrawn: msg("The association issued this letter and has withdrawn it."),
+    Finding.draft: msg(
         "This file is marked as a draft. It is no letter, and the association did not issue it."
     ),
 }
@@ -102,10 +102,10 @@ class Verdict:
         return self.finding is Finding.genuine
 
     @property
-    def sentence(self) -> Sentence:
+    def sentence(self) -> LazyMessage:
         """The finding in words."""
         if self.genuine and self.facts.get("rehearsal"):
-            return say("This file is a genuine rehearsal. It is not a letter and was sent to nobody.")
+            return msg("This file is a genuine rehearsal. It is not a letter and was sent to nobody.")
         return _FINDINGS[self.finding]
 
     def step(self, name: StepName) -> Step | None:
@@ -149,18 +149,18 @@ def from_json(value: Mapping[str, Any]) -> Verdict:
     )
 
 
-def _sentence_json(sentence: Sentence) -> dict[str, Any]:
+def _sentence_json(sentence: LazyMessage) -> dict[str, Any]:
     return {
         "msgid": sentence.msgid,
         "params": {
-            key: _sentence_json(value) if isinstance(value, Sentence) else value
+            key: _sentence_json(value) if isinstance(value, LazyMessage) else value
             for key, value in sentence.params.items()
         },
     }
 
 
-def _sentence(value: Mapping[str, Any]) -> Sentence:
-    return Sentence(
+def _sentence(value: Mapping[str, Any]) -> LazyMessage:
+    return LazyMessage(
         str(value["msgid"]),
         {
             key: _sentence(inner) if isinstance(inner, dict) else inner

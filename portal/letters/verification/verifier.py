@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any, Final, Protocol
 
 from portal.core.digest import digest_bytes
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.paths import PACKAGE_DIR
 from portal.letters.verification.steps import MAX_BYTES, RECORD_FACTS, Render, file_steps, record_facts
 from portal.letters.verification.verdict import (
@@ -36,9 +36,20 @@ from portal.letters.verification.verdict import (
 )
 
 __all__ = [
-    "MAX_BYTES", "SECONDS", "Finding", "Outcome", "Registered", "Step", "StepName", "Verdict", "answer",
-    "check_register", "step_title", "verify_bytes", "verify_in_subprocess",
-]  # fmt: skip
+    "MAX_BYTES",
+    "SECONDS",
+    "Finding",
+    "Outcome",
+    "Registered",
+    "Step",
+    "StepName",
+    "Verdict",
+    "answer",
+    "check_register",
+    "step_title",
+    "verify_bytes",
+    "verify_in_subprocess",
+]
 
 SECONDS: Final = 20
 """Processor time for checking a file that may be a letter."""
@@ -138,7 +149,7 @@ def verify_in_subprocess(
         child = from_json(answer["verdict"])
         steps, facts, is_ours = list(child.steps), dict(child.facts), bool(answer["is_ours"])
     except (subprocess.SubprocessError, ValueError, KeyError):
-        reason = say("Reading the file took more time or memory than is allowed for it.")
+        reason = msg("Reading the file took more time or memory than is allowed for it.")
         steps = [Step(name, Outcome.not_possible, reason) for name in list(StepName)[1:]]
         facts, is_ours = {}, False
     return _concluded(digest, register, steps, {**facts, "size": size}, is_ours=is_ours)
@@ -168,13 +179,13 @@ def _concluded(
     found = register(digest) if register is not None else None
     if register is None:
         first = Step(
-            StepName.register, Outcome.not_possible, say("Offline: the association’s register was not asked.")
+            StepName.register, Outcome.not_possible, msg("Offline: the association’s register was not asked.")
         )
     elif found is None:
         first = Step(
             StepName.register,
             Outcome.failed,
-            say("The association never registered a file with these bytes."),
+            msg("The association never registered a file with these bytes."),
         )
     else:
         first = _register_step(found)
@@ -199,7 +210,7 @@ def _any_failed(steps: Iterable[Step]) -> bool:
 
 
 def _register_step(found: Registered) -> Step:
-    sentence = say(
+    sentence = msg(
         "The register has exactly this file: %(reference)s, %(edition)s edition.",
         reference=found.reference,
         edition=_edition_word(found.edition),
@@ -207,8 +218,8 @@ def _register_step(found: Registered) -> Step:
     return Step(StepName.register, Outcome.passed, sentence)
 
 
-def _edition_word(edition: str) -> Sentence:
-    return say("addressee") if edition == "addressee" else say("public")
+def _edition_word(edition: str) -> LazyMessage:
+    return msg("addressee") if edition == "addressee" else msg("public")
 
 
 def _standing(found: Registered) -> Finding:

@@ -6,11 +6,11 @@ from typing import cast
 
 from flask import Blueprint, current_app
 
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 
 bp = Blueprint("letters", __name__)
 
 
-def house() -> House:
+def house() -> Installation:
     """The keys and files that `portal.app` opened."""
     return cast("House", current_app.extensions["rensho-house"])

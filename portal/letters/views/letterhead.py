@@ -11,16 +11,16 @@ from flask_wtf.file import FileField
 from wtforms import BooleanField
 
 from portal import db
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
 from portal.letters.views.base import bp, house
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.forms import Form
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 
 class LetterheadForm(Form):
@@ -45,18 +45,18 @@ class LetterheadForm(Form):
 @route(bp, "/association/letterhead", Permission.association_edit, methods=("GET", "POST"))
 def head() -> ResponseReturnValue:
     """Logo and seal, as they are printed on letters."""
-    act, form = current_act(), LetterheadForm()
-    problems: Sequence[Problem] = ()
+    act, form = current_actor(), LetterheadForm()
+    problems: Sequence[FieldError] = ()
     if form.validate_on_submit():
         given = form.given
         try:
             db.run(
                 letterhead.change, act, given=given, removed=form.removed - set(given), files=house().files
             )
-        except Invalid as error:
+        except ValidationError as error:
             problems = error.problems
         else:
-            return done(say("Letters are now printed with this."), "letters.head")
+            return flash_and_redirect(msg("Letters are now printed with this."), "letters.head")
     association = db.read(lambda session, _act: members.association(session), act)
     pictures = association.pictures
     page = render_template(
@@ -68,5 +68,5 @@ def head() -> ResponseReturnValue:
 @route(bp, "/association/letterhead.png", Permission.member_read)
 def head_picture() -> ResponseReturnValue:
     """Logo and seal, as they are printed."""
-    data = db.read(letterhead.picture, current_act(), files=house().files)
+    data = db.read(letterhead.picture, current_actor(), files=house().files)
     return Response(data, mimetype="image/png")

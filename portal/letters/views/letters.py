@@ -13,8 +13,8 @@ from wtforms import SelectField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length
 
 from portal import db
-from portal.core.errors import Invalid, NotFound, Problem, ProofNeeded, Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, NotFound, PortalError, ProofNeeded, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.views.base import keep_problems
 from portal.letters import service, supplements
@@ -27,18 +27,18 @@ from portal.letters.verification import service as verification
 from portal.letters.views.base import bp, house
 from portal.tasks import service as tasks
 from portal.web.access import public, route
-from portal.web.context import current_act
-from portal.web.forms import Form, ProofForm
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.forms import Form, StepUpForm
+from portal.web.responses import flash_and_redirect
 
 
-class IssueForm(ProofForm):
+class IssueForm(StepUpForm):
     """Issue the carried letter."""
 
     permission = Permission.letter_issue
 
 
-class WithdrawForm(ProofForm):
+class WithdrawForm(StepUpForm):
     """Withdraw an issued letter."""
 
     permission = Permission.letter_withdraw
@@ -73,7 +73,7 @@ class ReferenceForm(Form):
 @route(bp, "/rounds/<round_id>/draft/<edition>", Permission.countersignature_read, methods=("GET", "POST"))
 def draft(round_id: str, edition: str) -> ResponseReturnValue:
     """The letter as it would look now (PDF); a long one is asked for, and set by the worker."""
-    act = current_act()
+    act = current_actor()
     if request.method == "POST":
         errand_id = db.run(preview.ask, act, round_id=round_id, edition=edition)
         return redirect(url_for("errands.show", errand_id=errand_id), 303)
@@ -101,16 +101,16 @@ def reserve(letter_id: str) -> ResponseReturnValue:
     if form.validate_on_submit():
         try:
             view = db.run(issuance.reserve, form.prove(), letter_id=letter_id, house=house())
-        except (ProofNeeded, Invalid) as error:
+        except (ProofNeeded, ValidationError) as error:
             problem = error.sentence
         else:
-            return done(
-                say("The letter has its number. It is being sealed."), "letters.show", issue_id=view.id
+            return flash_and_redirect(
+                msg("The letter has its number. It is being sealed."), "letters.show", issue_id=view.id
             )
-    existing = db.read(lambda s, _a: service.issue_of_letter(s, letter_id), current_act())
+    existing = db.read(lambda s, _a: service.issue_of_letter(s, letter_id), current_actor())
     if existing is not None and request.method == "GET":
-        return done(say("This letter is issued."), "letters.show", issue_id=existing.id)
-    preview = db.read(issuance.preview, current_act(), letter_id=letter_id)
+        return flash_and_redirect(msg("This letter is issued."), "letters.show", issue_id=existing.id)
+    preview = db.read(issuance.preview, current_actor(), letter_id=letter_id)
     return render_template(
         "letters/reserve.html", form=form, preview=preview, problem=problem
     ), 422 if problem else 200
@@ -122,8 +122,8 @@ def show(issue_id: str) -> ResponseReturnValue:
     return _show(issue_id, WithdrawForm().binds(issue_id))
 
 
-def _show(issue_id: str, form: WithdrawForm, problems: tuple[Problem, ...] = ()) -> str:
-    act = current_act()
+def _show(issue_id: str, form: WithdrawForm, problems: tuple[FieldError, ...] = ()) -> str:
+    act = current_actor()
     issue = db.read(service.issue, act, issue_id)
     editions = [one for one in issue.editions if db.read(service.may_read, act, issue_id, one.edition)]
     sealing = db.read(lambda s, _a: tasks.by_key(s, issuance.seal_key(issue_id)), act)
@@ -131,15 +131,22 @@ def _show(issue_id: str, form: WithdrawForm, problems: tuple[Problem, ...] = ())
     if act.may(Permission.letter_withdraw) and (later := db.read(service.successors, act, issue_id=issue_id)):
         form.successor.choices = [("", _l("No other letter")), *((one, one) for one in later)]
     return render_template(
-        "letters/show.html", issue=issue, editions=editions, withdraw=form, problems=problems, gone=gone,
-        holds=holds, **(_since(issue_id) if issue.editions else {}),
-        sealing=sealing if issue.state == "reserved" else None, now=act.at,
-    )  # fmt: skip
+        "letters/show.html",
+        issue=issue,
+        editions=editions,
+        withdraw=form,
+        problems=problems,
+        gone=gone,
+        holds=holds,
+        **(_since(issue_id) if issue.editions else {}),
+        sealing=sealing if issue.state == "reserved" else None,
+        now=act.at,
+    )
 
 
 def _since(issue_id: str) -> dict[str, object]:
     """What came after a sealed letter; a member is told what the public is."""
-    act = current_act()
+    act = current_actor()
     page = db.read(service.as_if_published, act, issue_id=issue_id)
     return {
         "embargo": page.embargo,
@@ -153,9 +160,9 @@ def _since(issue_id: str) -> dict[str, object]:
 @route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))
 def publish(issue_id: str) -> ResponseReturnValue:
     """Put the public edition on the public page."""
-    issue = db.run(service.publish, current_act(), issue_id=issue_id)
-    return done(
-        say("%(reference)s is published.", reference=issue.reference), "letters.show", issue_id=issue_id
+    issue = db.run(service.publish, current_actor(), issue_id=issue_id)
+    return flash_and_redirect(
+        msg("%(reference)s is published.", reference=issue.reference), "letters.show", issue_id=issue_id
     )
 
 
@@ -175,14 +182,14 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
         )
     except NotFound:
         raise
-    except Invalid as error:
+    except ValidationError as error:
         return _show(issue_id, form, keep_problems(form, error)), 422
-    except Refused as error:
-        return _show(issue_id, form, (Problem("", error.sentence),)), error.status
-    said = say("%(reference)s is withdrawn.", reference=issue.reference)
+    except PortalError as error:
+        return _show(issue_id, form, (FieldError("", error.sentence),)), error.status
+    said = msg("%(reference)s is withdrawn.", reference=issue.reference)
     if issue.successor:
-        said = say("This letter was superseded by a later one.")
-    return done(said, "letters.show", issue_id=issue_id)
+        said = msg("This letter was superseded by a later one.")
+    return flash_and_redirect(said, "letters.show", issue_id=issue_id)
 
 
 @route(bp, "/issues/<issue_id>/<edition>/<kind>", Permission.issue_read)
@@ -191,7 +198,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
 
     And of its latest archival copy: ``archival.pdf``, ``archival.proof``.
     """
-    view, projection = db.read(service.edition, current_act(), issue_id=issue_id, name=edition)
+    view, projection = db.read(service.edition, current_actor(), issue_id=issue_id, name=edition)
     reference = projection["reference"]
     if kind == "letter.pdf":
         data, mime, name = (
@@ -204,7 +211,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
         name = f"{reference}.{edition}.archival.pdf"
     elif kind == "archival.proof" and view.copy:
         number = view.copy.number
-        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id, copy=number), current_act())
+        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id, copy=number), current_actor())
         data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.archival.tlog-proof"
     elif kind == "record.json":
         text = json.dumps(projection, ensure_ascii=False, indent=1)
@@ -216,7 +223,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
             f"{reference}.schedule.{edition}.csv",
         )
     elif kind == "proof":
-        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id), current_act())
+        proof = db.read(lambda s, _a: verification.proof_of(s, issue_id), current_actor())
         data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.tlog-proof"
     else:
         raise NotFound
@@ -228,7 +235,7 @@ def certificate(issue_id: str) -> ResponseReturnValue:
     """The certificate of approval, for the association's files."""
     from portal.letters.pdf.certificate import certificate_pdf
 
-    record = db.read(service.full_record_of, current_act(), issue_id)
+    record = db.read(service.full_record_of, current_actor(), issue_id)
     name = f"{record['reference']}.certificate.pdf"
     return send_file(
         io.BytesIO(certificate_pdf(record, images.fetched(record, house().files.get))),
@@ -242,7 +249,7 @@ def certificate(issue_id: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>/bundle", Permission.issue_read, methods=("POST",))
 def make_bundle(issue_id: str) -> ResponseReturnValue:
     """Have everything about the letter put together that the reader may have."""
-    errand_id = db.run(bundle_tasks.ask, current_act(), issue_id=issue_id)
+    errand_id = db.run(bundle_tasks.ask, current_actor(), issue_id=issue_id)
     return redirect(url_for("errands.show", errand_id=errand_id), 303)
 
 
@@ -256,11 +263,11 @@ def verify() -> ResponseReturnValue:
     lookup = ReferenceForm(request.args)
     checked = None
     if form.validate_on_submit():
-        act = current_act()
+        act = current_actor()
         verification.count_check(act)
         checked = verification.check_upload(form.file.data.read(), house=house())
     reference = (lookup.reference.data or "").strip().upper()
-    entry = verification.look_up(current_act(), reference) if reference else None
+    entry = verification.look_up(current_actor(), reference) if reference else None
     return render_template(
         "letters/verify.html", form=form, lookup=lookup, checked=checked, reference=reference, entry=entry
     ), 422 if form.errors else 200
@@ -269,11 +276,15 @@ def verify() -> ResponseReturnValue:
 @public(bp, "/verify/<reference>")
 def verify_reference(reference: str) -> ResponseReturnValue:
     """Where the QR code of a letter leads."""
-    entry = verification.look_up(current_act(), reference)
+    entry = verification.look_up(current_actor(), reference)
     page = render_template(
-        "letters/verify.html", form=VerifyForm(), lookup=ReferenceForm(data={"reference": reference}),
-        checked=None, reference=reference, entry=entry,
-    )  # fmt: skip
+        "letters/verify.html",
+        form=VerifyForm(),
+        lookup=ReferenceForm(data={"reference": reference}),
+        checked=None,
+        reference=reference,
+        entry=entry,
+    )
     return page, 200 if entry else 404
 
 

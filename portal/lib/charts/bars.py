@@ -14,10 +14,10 @@ from typing import Final
 from portal.lib.charts.shapes import (
     LINE,
     Box,
+    ChartLabels,
     Label,
     Line,
     Picture,
-    Said,
     Shape,
     filled,
     fit,
@@ -52,7 +52,7 @@ class Meter:
 
 
 def meters(
-    given: Sequence[Meter], *, said: Said, have: str, possible: str, need: str, width: float
+    given: Sequence[Meter], *, said: ChartLabels, have: str, possible: str, need: str, width: float
 ) -> Picture:
     """A bar for each condition, and a mark where it is met; the other words are those of the key."""
     entries = [("have", have), *([("open", possible)] if possible else []), ("need", need)]
@@ -101,7 +101,7 @@ class Stack:
         return sum(self.parts)
 
 
-def stacked(given: Sequence[Stack], *, said: Said, names: Sequence[str], width: float) -> Picture:
+def stacked(given: Sequence[Stack], *, said: ChartLabels, names: Sequence[str], width: float) -> Picture:
     """A bar for each label, the longest over the whole width; each part's number is written in it."""
     shapes, y = key(list(zip(LOOKS, names, strict=False)), width) if given else ((), 0.0)
     drawn: list[Shape] = [*shapes]
@@ -180,7 +180,7 @@ def span_words(span: tuple[int, int]) -> str:
 
 
 def years(
-    counts: Mapping[str, Mapping[int | None, int]], *, said: Said, unknown: str, width: float
+    counts: Mapping[str, Mapping[int | None, int]], *, said: ChartLabels, unknown: str, width: float
 ) -> Picture:
     """Small charts one below the other, one a label, all to one scale; `unknown` names the last column.
 

@@ -12,7 +12,17 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from portal.lib.charts.shapes import Area, Dot, Label, Outline, Picture, Said, Shape, box_of, first_free
+from portal.lib.charts.shapes import (
+    Area,
+    ChartLabels,
+    Dot,
+    Label,
+    Outline,
+    Picture,
+    Shape,
+    box_of,
+    first_free,
+)
 
 WORLD: Final = Path(__file__).with_name("world") / "world.json"
 SIZES: Final[Mapping[str, tuple[float, int]]] = {"wide": (23.0, 36), "narrow": (52.0, 18)}
@@ -32,7 +42,7 @@ def is_drawn(code: str) -> bool:
     return code in _world()["points"]
 
 
-def territories(works: Mapping[str, int], members: Mapping[str, int], *, said: Said) -> Picture:
+def territories(works: Mapping[str, int], members: Mapping[str, int], *, said: ChartLabels) -> Picture:
     """Land with the territories of *works* shaded and numbered, and a ring where there are *members*.
 
     Both by ISO 3166-1 alpha-2 code. Shades say little (one of three, by the square root of the number),
@@ -84,9 +94,13 @@ def _figures(works: Mapping[str, int], variant: str, size: float, rings: list[Ar
             continue
         (x, y), text = _at(code), str(works[code])
         # Above or below before beside: a 1 beside a ring reads as 10.
-        places = [(x, y + size * 0.36, "middle"), (x, y - 13 - size * 0.3, "middle"),
-                  (x, y + 13 + size * 0.9, "middle"), (x + 20, y + size * 0.36, "start"),
-                  (x - 20, y + size * 0.36, "end")]  # fmt: skip
+        places = [
+            (x, y + size * 0.36, "middle"),
+            (x, y - 13 - size * 0.3, "middle"),
+            (x, y + 13 + size * 0.9, "middle"),
+            (x + 20, y + size * 0.36, "start"),
+            (x - 20, y + size * 0.36, "end"),
+        ]
         label = first_free(
             [Label(f"figure-{variant}", *place[:2], text, place[2], size) for place in places], taken, sheet
         )

@@ -23,7 +23,7 @@ Area = tuple[float, float, float, float]
 
 
 @dataclass(frozen=True)
-class Said:
+class ChartLabels:
     """A picture's words, translated by the caller. `name` makes its ids unique on a page ([a-z0-9-]+)."""
 
     name: str
@@ -88,7 +88,7 @@ Shape = Line | Box | Dot | Label | Outline
 class Picture:
     """Shapes in the order they are drawn, on a sheet of this width and height."""
 
-    said: Said
+    said: ChartLabels
     width: float
     height: float
     shapes: tuple[Shape, ...]

@@ -12,12 +12,12 @@ from portal.lib.charts.bars import WIDE
 from portal.lib.charts.shapes import (
     LINE,
     Area,
+    ChartLabels,
     Dot,
     Label,
     Line,
     Picture,
     Point,
-    Said,
     Shape,
     box_of,
     first_free,
@@ -75,15 +75,20 @@ class _Frame:
         return self.bottom - min(count, self.most) / self.most * (self.bottom - self.top)
 
 
-def signoffs_over_time(given: Approvals, *, said: Said, words: Words, width: float) -> Picture:
+def signoffs_over_time(given: Approvals, *, said: ChartLabels, words: Words, width: float) -> Picture:
     """Approvals standing over time, as steps over an area, against the deadline and the quorum."""
     height = 280.0 if width >= WIDE else 250.0
     end = max(given.deadline, given.until, given.opened)
     steps = whole_steps(max(given.roll, given.needed or 0, *(n for _, n in given.acts), 1))
     frame = _Frame(
-        left=measure(str(steps[-1])) + 12, right=width - 8, top=30.0, bottom=height - 28, opened=given.opened,
-        span=max((end - given.opened).total_seconds(), 1.0), most=steps[-1],
-    )  # fmt: skip
+        left=measure(str(steps[-1])) + 12,
+        right=width - 8,
+        top=30.0,
+        bottom=height - 28,
+        opened=given.opened,
+        span=max((end - given.opened).total_seconds(), 1.0),
+        most=steps[-1],
+    )
     curve = _steps(given, frame)
     shapes: list[Shape] = [*_grid(steps, frame)]
     ground = ((curve[0][0], frame.bottom), *curve, (curve[-1][0], frame.bottom))
@@ -126,19 +131,30 @@ def _named(
     )
     x, y = last
     put(
-        "label-series", words.approvals, (x + 10, y - 8, "start"),
-        (x + 10, y + 14, "start"), (x - 6, y - 10, "end"),
-        (x - 8, y + 20, "end"), (x - 10, y - 24, "end"), (frame.left + 4, y - 12, "start"),
+        "label-series",
+        words.approvals,
+        (x + 10, y - 8, "start"),
+        (x + 10, y + 14, "start"),
+        (x - 6, y - 10, "end"),
+        (x - 8, y + 20, "end"),
+        (x - 10, y - 24, "end"),
+        (frame.left + 4, y - 12, "start"),
         (frame.right, y - 12, "end"),
-        (frame.right, y + 20, "end"), (frame.left + 4, frame.bottom - 8, "start"),
-    )  # fmt: skip
+        (frame.right, y + 20, "end"),
+        (frame.left + 4, frame.bottom - 8, "start"),
+    )
     if given.needed is not None:
         y = frame.up(given.needed)
         put(
-            "label-quorum", words.quorum, (frame.left + 4, y - 6, "start"), (frame.right - 4, y - 6, "end"),
-            (frame.left + 4, y + 15, "start"), (frame.right - 4, y + 15, "end"), (at - 8, y - 6, "end"),
+            "label-quorum",
+            words.quorum,
+            (frame.left + 4, y - 6, "start"),
+            (frame.right - 4, y - 6, "end"),
+            (frame.left + 4, y + 15, "start"),
+            (frame.right - 4, y + 15, "end"),
+            (at - 8, y - 6, "end"),
             ((frame.left + frame.right) / 2, y - 6, "middle"),
-        )  # fmt: skip
+        )
     return found
 
 
@@ -213,7 +229,7 @@ class Rung:
     here: bool = False
 
 
-def ladder(given: Sequence[Rung], *, said: Said, width: float) -> Picture:
+def ladder(given: Sequence[Rung], *, said: ChartLabels, width: float) -> Picture:
     """The stages in their order, side by side (wide) or one below the other, the present one marked."""
     return _across(given, said, width) if width >= WIDE else _down(given, said, width)
 
@@ -225,7 +241,7 @@ def _mark(rung: Rung, x: float, y: float) -> list[Shape]:
     return [Dot("point" if rung.when else "empty", x, y, 6.5)]
 
 
-def _across(given: Sequence[Rung], said: Said, width: float) -> Picture:
+def _across(given: Sequence[Rung], said: ChartLabels, width: float) -> Picture:
     column = width / max(len(given), 1)
     y = 16.0
     shapes: list[Shape] = []
@@ -246,7 +262,7 @@ def _across(given: Sequence[Rung], said: Said, width: float) -> Picture:
     return Picture(said, width, y + 32 + (most + 1) * LINE - 8, tuple(shapes))
 
 
-def _down(given: Sequence[Rung], said: Said, width: float) -> Picture:
+def _down(given: Sequence[Rung], said: ChartLabels, width: float) -> Picture:
     shapes: list[Shape] = []
     marks: list[Shape] = []
     y = 16.0
@@ -284,7 +300,7 @@ class Event:
     text: str
 
 
-def timeline(given: Sequence[Event], *, said: Said, width: float) -> Picture:
+def timeline(given: Sequence[Event], *, said: ChartLabels, width: float) -> Picture:
     """Events from the first to the last, one below the other; the space between them grows with the time."""
     beside = width >= WIDE
     left = max((measure(one.when) for one in given), default=0.0) + 22 if beside else 14.0

@@ -36,7 +36,7 @@ class _Canvas(Canvas):
         self._preamble = "1 0 0 1 0 0 cm"
 
 
-class Sheet:
+class PdfCanvas:
     """One PDF in the making. `finish()` gives the bytes, once."""
 
     def __init__(self, about: About, size: tuple[float, float] = A4) -> None:
@@ -59,13 +59,30 @@ class Sheet:
         """Raw content operators."""
         self._codes.append(operators)
 
-    def text(self, x: float, y: float, runs: Sequence[Run], size: float, *, colour: Colour = BLACK,
-             extra: float = 0.0) -> None:  # fmt: skip
+    def text(
+        self,
+        x: float,
+        y: float,
+        runs: Sequence[Run],
+        size: float,
+        *,
+        colour: Colour = BLACK,
+        extra: float = 0.0,
+    ) -> None:
         """A set line, its baseline beginning at (x, y)."""
         self.put(f"{rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
 
-    def words(self, x: float, y: float, text: str, size: float, *, style: Family, align: str = "left",
-              colour: Colour = BLACK) -> float:  # fmt: skip
+    def words(
+        self,
+        x: float,
+        y: float,
+        text: str,
+        size: float,
+        *,
+        style: Family,
+        align: str = "left",
+        colour: Colour = BLACK,
+    ) -> float:
         """One line of text; `align` says which point of it is at x. Returns its width in points."""
         runs = style.runs(text)
         wide = total_width(runs) * size / 1000
@@ -77,8 +94,16 @@ class Sheet:
         """A horizontal rule, an artifact."""
         self.put(f"/Artifact BMC {rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC")
 
-    def picture(self, x: float, y: float, width: float, height: float, picture: Image, *,
-                part: tuple[float, float] = (0.0, 1.0)) -> None:  # fmt: skip
+    def picture(
+        self,
+        x: float,
+        y: float,
+        width: float,
+        height: float,
+        picture: Image,
+        *,
+        part: tuple[float, float] = (0.0, 1.0),
+    ) -> None:
         """A picture with its lower left corner at (x, y).
 
         `part` of its height is shown, from the first to the second fraction counted from its upper edge.

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from portal.lib.charts.shapes import Box, Dot, Label, Line, Picture, Point, Shape
-from portal.lib.pdf.canvas import BLACK, GREY, Colour, Sheet
+from portal.lib.pdf.canvas import BLACK, GREY, Colour, PdfCanvas
 from portal.lib.pdf.pagination import Drawing
 from portal.lib.pdf.text.font_fallback import Family
 from portal.lib.pdf.text.outlines import traced
@@ -76,7 +76,7 @@ def block(picture: Picture, style: Family, width: float, *, language: str, after
     scale = width / picture.width
     height = picture.height * scale
 
-    def paint(sheet: Sheet, x: float, top: float) -> None:
+    def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         pen = _Pen(sheet, style, x, top, scale)
         said = picture.said
         node = sheet.tags.root.add(
@@ -96,7 +96,7 @@ def block(picture: Picture, style: Family, width: float, *, language: str, after
 class _Pen:
     """Draws shapes with the picture's upper left corner at (left, top), in points."""
 
-    sheet: Sheet
+    sheet: PdfCanvas
     style: Family
     left: float
     top: float

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Protocol
 
-from portal.lib.pdf.canvas import BLACK, GREY, Colour, Sheet
+from portal.lib.pdf.canvas import BLACK, GREY, Colour, PdfCanvas
 from portal.lib.pdf.footnotes import APART, Foot
 from portal.lib.pdf.metadata import Node
 from portal.lib.pdf.text import line_breaks
@@ -56,7 +56,7 @@ class Block(Protocol):
     def foot(self, end: int) -> int:
         """Where a page may end that has room for the slices before `end`: at `end` or earlier."""
 
-    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+    def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         """Draws slices start to end below `top`."""
 
 
@@ -85,7 +85,7 @@ class Text:
     whole: bool = False
     bookmark: str = ""
     depth: int = 0  # of the bookmark in the outline
-    parent: Callable[[Sheet], Node] | None = None
+    parent: Callable[[PdfCanvas], Node] | None = None
     _lines: list[tuple[tuple[Run, ...], float, float]] = field(default_factory=list)
     _node: Node | None = None
 
@@ -153,7 +153,7 @@ class Text:
     def foot(self, end: int) -> int:
         return end
 
-    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+    def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         with sheet.marked(self._element(sheet, top)):
             for number in range(start, end):
                 runs, offset, extra = self._lines[number]
@@ -162,7 +162,7 @@ class Text:
                     self._draw_label(sheet, x, y)
                 sheet.text(x + offset, y, runs, self.size, colour=self.colour, extra=extra)
 
-    def _element(self, sheet: Sheet, top: float) -> Node:
+    def _element(self, sheet: PdfCanvas, top: float) -> Node:
         """The block's element of the structure, made when its first line is drawn."""
         if self._node is None:
             parent = self.parent(sheet) if self.parent else sheet.tags.root
@@ -175,7 +175,7 @@ class Text:
         """A little above the middle of the line, so that both scripts stand in it."""
         return top - line * self.leading - (self.leading + self.size * 0.68) / 2
 
-    def _draw_label(self, sheet: Sheet, x: float, y: float) -> None:
+    def _draw_label(self, sheet: PdfCanvas, x: float, y: float) -> None:
         if self.label:
             style = self.label_style or self.style
             sheet.words(x, y, self.label, self.size, style=style, colour=self.colour)
@@ -234,7 +234,7 @@ class Drawing:
     """A block that cannot be cut and draws itself: draw(sheet, x, top)."""
 
     height: float
-    paint: Callable[[Sheet, float, float], None]
+    paint: Callable[[PdfCanvas, float, float], None]
     before: float = 0.0
     after: float = 0.0
     keep: bool = False
@@ -255,7 +255,7 @@ class Drawing:
     def foot(self, end: int) -> int:
         return end
 
-    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+    def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         del start, end
         self.paint(sheet, x, top)
 
@@ -289,7 +289,7 @@ class Placed:
     end: int
 
 
-def _rule(sheet: Sheet, x: float, top: float) -> None:
+def _rule(sheet: PdfCanvas, x: float, top: float) -> None:
     """The short line above the notes."""
     sheet.rule(x, top - 5, x + 110, weight=0.4, colour=GREY)
 
@@ -413,10 +413,10 @@ def _settle(pages: _Pages, chain: Sequence[tuple[Block, list[float]]]) -> None:
 
 
 def draw(
-    sheet: Sheet,
+    sheet: PdfCanvas,
     pages: Sequence[Sequence[Placed]],
     frame: Frame,
-    furniture: Callable[[Sheet, int, int], None],
+    furniture: Callable[[PdfCanvas, int, int], None],
 ) -> None:
     """Draws the pages. `furniture(sheet, page, of)` draws what stands on each of them, first."""
     for number, placed in enumerate(pages, 1):

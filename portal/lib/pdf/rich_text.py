@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import Final
 
-from portal.lib.pdf.canvas import Sheet
+from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.pagination import Text, stretched
 from portal.lib.pdf.text import line_breaks
 from portal.lib.pdf.text.bidi import has_right_to_left, visual_places
@@ -111,7 +111,7 @@ class Styled(Text):
         self._parts.append(parts)
         return tuple(run for _, runs in parts for run in runs)
 
-    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+    def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         node = self._element(sheet, top)
         for number in range(start, end):
             y = self._baseline(top, number - start)
@@ -129,7 +129,7 @@ class Styled(Text):
                         self._dots(sheet, left, y, runs, extra)
                 left += (total_width(runs) + extra * stretched(runs)) * self.size / 1000
 
-    def _dots(self, sheet: Sheet, x: float, y: float, runs: Sequence[Run], extra: float) -> None:
+    def _dots(self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[Run], extra: float) -> None:
         """A dot above each Japanese character but punctuation: lines without length, with round ends."""
         red, green, blue = self.colour
         out = [f"q 1 J {self.size * _DOT:.2f} w {red:g} {green:g} {blue:g} RG"]

@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, Sheet, rgb
+from portal.lib.pdf.canvas import BLACK, GREY, HAIR, Colour, PdfCanvas, rgb
 from portal.lib.pdf.metadata import Node
 from portal.lib.pdf.text.font_fallback import Family, family
 from portal.lib.pdf.text.line_breaks import fitted
@@ -203,7 +203,7 @@ class Table:
 
     # -- drawing
 
-    def draw(self, sheet: Sheet, x: float, top: float, start: int, end: int) -> None:
+    def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         cells = self.look.tagged == "cells"
         if self._node is None and cells:
             self._node = sheet.tags.root.add("Table")
@@ -232,7 +232,7 @@ class Table:
         with sheet.artifact():
             sheet.put("\n".join(rules))
 
-    def _draw_head(self, sheet: Sheet, x: float, top: float, *, first: bool) -> None:
+    def _draw_head(self, sheet: PdfCanvas, x: float, top: float, *, first: bool) -> None:
         """The head is read aloud once; overleaf it is furniture."""
         style, look = self.look.style, self.look
         row = self._node.add("TR") if first and self._node else None
@@ -255,7 +255,7 @@ class Table:
         look = self.look
         return top - look.pad - line * look.leading - (look.leading + look.size * 0.68) / 2
 
-    def _draw_rows(self, sheet: Sheet, x: float, y: float, rows: range) -> None:
+    def _draw_rows(self, sheet: PdfCanvas, x: float, y: float, rows: range) -> None:
         pen, begun = sheet.ink.pen(self.look.style, self.look.size), self._beginnings(x)
         for number in rows:
             row = self.rows[number]
@@ -284,7 +284,7 @@ class Table:
         return begun
 
     def _draw_row(
-        self, sheet: Sheet, x: float, y: float, row: Row, laid: list[list[str]], node: Node | None
+        self, sheet: PdfCanvas, x: float, y: float, row: Row, laid: list[list[str]], node: Node | None
     ) -> None:
         look = self.look
         for column, cell, lines in zip(self.columns, row, laid, strict=True):
@@ -304,7 +304,7 @@ class Table:
                     sheet.put(body)
             x += column.width
 
-    def _draw_group(self, sheet: Sheet, x: float, y: float, lines: list[str], group: Group) -> None:
+    def _draw_group(self, sheet: PdfCanvas, x: float, y: float, lines: list[str], group: Group) -> None:
         look, note = self.look, group.note
         for number, line in enumerate(lines):
             place = self._baseline(y - look.pad, number)

@@ -12,8 +12,8 @@ from encodings.aliases import aliases
 from itertools import zip_longest
 from typing import Final
 
-from portal.core.i18n.messages import say
-from portal.lib.spreadsheets.table import Grid, How, ReadError, Table
+from portal.core.i18n.messages import msg
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
 
 SEPARATORS: Final = (",", "\t", ";")
 MAX_CELL: Final = 100_000
@@ -23,26 +23,28 @@ _LOOK_AT: Final = 50
 """Lines of the beginning by which the separator is found."""
 
 
-def read_text(data: bytes, how: How, *, max_rows: int) -> Table:
+def read_text(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
     """The table of a CSV-like file. Raises `ReadError` with the line (and column) where it cannot be read."""
     text, encoding = _decode_as(data, how.encoding) if how.encoding else decode(data)
     said = _SAID.match(text)
     separator = how.separator or (said[1] if said else _separator(text))
     if len(separator) != 1 or separator in '"\r\n':
-        raise ReadError(say("“%(text)s” cannot part cells.", text=separator))
+        raise ReadError(msg("“%(text)s” cannot part cells.", text=separator))
     rows, lines = _parse(text, separator, max_rows)
     if said:
         del rows[0], lines[0]
     if not rows:
-        raise ReadError(say("The file is empty."))
+        raise ReadError(msg("The file is empty."))
     lengths = [len(row) for row in rows]
     if max(lengths) * len(rows) > 2_000_000 + 10 * sum(lengths):
         line = lines[lengths.index(max(lengths))]
         raise ReadError(
-            say("Line %(line)s has many more cells than the others. Is a line break missing?", line=line),
+            msg("Line %(line)s has many more cells than the others. Is a line break missing?", line=line),
             line=line,
         )
-    return Table(Grid(tuple(zip_longest(*rows, fillvalue="")), lines, lengths), How(encoding, separator))
+    return Table(
+        Grid(tuple(zip_longest(*rows, fillvalue="")), lines, lengths), ReadOptions(encoding, separator)
+    )
 
 
 _SAID: Final = re.compile(r"\"?sep=([^\w\s\"]|\t)\"?\r?\n", re.IGNORECASE)
@@ -88,7 +90,7 @@ def decode(data: bytes) -> tuple[str, str]:
 def _decode_as(data: bytes, name: str) -> tuple[str, str]:
     """The text, if it is in the encoding that somebody says. Raises `ReadError`."""
     if name in {"xlsx", "ods"}:
-        raise ReadError(say("The file is text, not a workbook."))
+        raise ReadError(msg("The file is text, not a workbook."))
     try:
         text = data.decode(name) if name.lower().replace("-", "_") in _ENCODINGS else None
     except LookupError:  # it turns bytes into bytes
@@ -97,11 +99,11 @@ def _decode_as(data: bytes, name: str) -> tuple[str, str]:
         place = error.start if isinstance(error, UnicodeDecodeError) else 0
         line = data.count(b"\n", 0, place) + 1
         raise ReadError(
-            say("The characters in line %(line)s are not in the encoding %(name)s.", line=line, name=name),
+            msg("The characters in line %(line)s are not in the encoding %(name)s.", line=line, name=name),
             line=line,
         ) from error
     if text is None:
-        raise ReadError(say("No encoding is called “%(name)s”.", name=name))
+        raise ReadError(msg("No encoding is called “%(name)s”.", name=name))
     return text.removeprefix("\ufeff"), name
 
 
@@ -127,7 +129,7 @@ def _undecodable(data: bytes, place: int) -> ReadError:
     line = data.count(b"\n", 0, place) + 1
     column = place - data.rfind(b"\n", 0, place)
     return ReadError(
-        say(
+        msg(
             "The characters in line %(line)s cannot be read: the file is not UTF-8, UTF-16, Shift_JIS "
             "or EUC-JP, or it is damaged there. Save it as “CSV UTF-8”.",
             line=line,
@@ -215,13 +217,13 @@ def _parse(text: str, separator: str, max_rows: int) -> tuple[list[Sequence[str]
             before = reader.line_num
             if len(rows) > max_rows + 100 or before > 10 * max_rows + MAX_CELL:
                 raise ReadError(
-                    say("The file has more than %(most)s rows. Divide it.", most=max_rows),
+                    msg("The file has more than %(most)s rows. Divide it.", most=max_rows),
                     line=reader.line_num,
                 )
     except csv.Error as error:
         # The quotation mark that misleads stands in the row that began here, not where the parser stopped.
         raise ReadError(
-            say(
+            msg(
                 'In the row that begins in line %(line)s a quotation mark (") is not closed, or stands alone '
                 'inside a cell. Write it twice ("").',
                 line=before + 1,
@@ -248,5 +250,5 @@ def _cut(row: Sequence[str], line: int) -> Sequence[str]:
 
 def _too_wide(line: int) -> ReadError:
     return ReadError(
-        say("Line %(line)s has more than %(most)s cells.", line=line, most=MAX_COLUMNS), line=line
+        msg("Line %(line)s has more than %(most)s cells.", line=line, most=MAX_COLUMNS), line=line
     )

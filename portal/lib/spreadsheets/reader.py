@@ -4,31 +4,31 @@ from __future__ import annotations
 
 from typing import Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.csv_reader import read_text
-from portal.lib.spreadsheets.table import MAX_BYTES, Grid, How, ReadError, Table
+from portal.lib.spreadsheets.table import MAX_BYTES, Grid, ReadError, ReadOptions, Table
 from portal.lib.spreadsheets.workbook_reader import read_workbook
 
-__all__ = ["MAX_BYTES", "Grid", "How", "ReadError", "Table", "open_table"]
+__all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "open_table"]
 
 
-def open_table(data: bytes, how: How | None = None, *, max_rows: int) -> Table:
+def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) -> Table:
     """The table in a file, of at most *max_rows* rows and a few above them.
 
     Raises `ReadError` with the reason where it cannot be read, or not as *how* says.
     """
-    how = how or How()
+    how = how or ReadOptions()
     if len(data) > MAX_BYTES:
-        raise ReadError(say("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
+        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
     if not data.strip(b"\xef\xbb\xbf\xff\xfe \t\r\n\0"):
-        raise ReadError(say("The file is empty."))
+        raise ReadError(msg("The file is empty."))
     if data.startswith(b"PK"):
         if how.encoding not in {"", "xlsx", "ods"}:
-            raise ReadError(say("The file is a workbook, not text."))
+            raise ReadError(msg("The file is a workbook, not text."))
         table = read_workbook(data, how.sheet)
         if len(table.grid.lines) > max_rows + 100:
             raise ReadError(
-                say("The file has more than %(most)s rows. Divide it.", most=max_rows),
+                msg("The file has more than %(most)s rows. Divide it.", most=max_rows),
                 line=table.grid.lines[max_rows],
             )
         return table
@@ -39,20 +39,20 @@ def open_table(data: bytes, how: How | None = None, *, max_rows: int) -> Table:
     return read_text(data, how, max_rows=max_rows)
 
 
-_PICTURE: Final = say("This is a picture, not a table. Save the table as XLSX or CSV.")
-_WEB_PAGE: Final = say("This is a web page, not a table. Save the table as XLSX or CSV.")
-_PACKED: Final = say("This is a packed file. Unpack it, and choose the table in it.")
-_OTHER_FILES: Final[tuple[tuple[bytes, Sentence], ...]] = (
+_PICTURE: Final = msg("This is a picture, not a table. Save the table as XLSX or CSV.")
+_WEB_PAGE: Final = msg("This is a web page, not a table. Save the table as XLSX or CSV.")
+_PACKED: Final = msg("This is a packed file. Unpack it, and choose the table in it.")
+_OTHER_FILES: Final[tuple[tuple[bytes, LazyMessage], ...]] = (
     (
         b"\xd0\xcf\x11\xe0",
-        say("This is an old Excel file (.xls) or one with a password. Save it as XLSX, without a password."),
+        msg("This is an old Excel file (.xls) or one with a password. Save it as XLSX, without a password."),
     ),
-    (b"%pdf", say("This is a PDF, not a table. Save the table as XLSX or CSV.")),
+    (b"%pdf", msg("This is a PDF, not a table. Save the table as XLSX or CSV.")),
     (b"<!doc", _WEB_PAGE),
     (b"<html", _WEB_PAGE),
     (b"<table", _WEB_PAGE),
-    (b"<?xml", say("This is an XML file, not a table. Save the table as XLSX or CSV.")),
-    (b"{\\rtf", say("This is a text document, not a table. Save the table as XLSX or CSV.")),
+    (b"<?xml", msg("This is an XML file, not a table. Save the table as XLSX or CSV.")),
+    (b"{\\rtf", msg("This is a text document, not a table. Save the table as XLSX or CSV.")),
     (b"\x89png", _PICTURE),
     (b"\xff\xd8\xff", _PICTURE),
     (b"gif8", _PICTURE),

@@ -6,19 +6,19 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from portal.core.errors import Refused
-from portal.core.i18n.messages import Sentence
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import LazyMessage
 
 MAX_BYTES: Final = 64 << 20
 
 
-class ReadError(Refused):
+class ReadError(PortalError):
     """A file cannot be read at all. ``line`` and ``column`` count from 1; 0 where no place can be named."""
 
     status = 422
     code = "unreadable-file"
 
-    def __init__(self, sentence: Sentence, *, line: int = 0, column: int = 0) -> None:
+    def __init__(self, sentence: LazyMessage, *, line: int = 0, column: int = 0) -> None:
         super().__init__(sentence)
         self.line, self.column = line, column
 
@@ -41,7 +41,7 @@ class Grid:
 
 
 @dataclass(frozen=True)
-class How:
+class ReadOptions:
     """How a file is read. Whatever is empty is found out; what `open_table` gives back is complete.
 
     ``encoding`` is ``xlsx`` or ``ods`` for workbooks, whose ``sheet`` is the name of the one read; for text
@@ -58,5 +58,5 @@ class Table:
     """What a file holds. ``sheets`` are the names of those that can be chosen, in their order."""
 
     grid: Grid
-    how: How
+    how: ReadOptions
     sheets: tuple[str, ...] = ()

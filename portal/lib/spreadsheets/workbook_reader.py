@@ -8,8 +8,8 @@ import sys
 from pathlib import Path
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, say
-from portal.lib.spreadsheets.table import Grid, How, ReadError, Table
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
 
 SECONDS: Final = 90.0
 # Isolated, so that nothing of the surroundings gets in; of the portal only the folder named here is there.
@@ -17,25 +17,25 @@ START: Final = (
     "import sys; sys.path.append(sys.argv[1]); from sandbox.main import main; sys.exit(main(sys.argv[2]))"
 )
 
-_WHY: Final[dict[str, Sentence]] = {
-    "damaged": say("The workbook is damaged. Open it, save it again as XLSX, and try once more."),
-    "parts": say("The file has too many parts, or two of the same name, for a workbook."),
-    "xlsb": say("This is a binary Excel workbook (.xlsb). Save it as XLSX."),
-    "not-a-workbook": say("This is a ZIP file but not a workbook. Save the table as XLSX or CSV."),
-    "macros": say("The workbook contains macros. Save it as XLSX, without macros."),
-    "links": say("The workbook has links to other files. Save it with values only."),
-    "formulas": say(
+_WHY: Final[dict[str, LazyMessage]] = {
+    "damaged": msg("The workbook is damaged. Open it, save it again as XLSX, and try once more."),
+    "parts": msg("The file has too many parts, or two of the same name, for a workbook."),
+    "xlsb": msg("This is a binary Excel workbook (.xlsb). Save it as XLSX."),
+    "not-a-workbook": msg("This is a ZIP file but not a workbook. Save the table as XLSX or CSV."),
+    "macros": msg("The workbook contains macros. Save it as XLSX, without macros."),
+    "links": msg("The workbook has links to other files. Save it with values only."),
+    "formulas": msg(
         "The workbook has formulas that were never worked out. Open it, save it again, and try once more."
     ),
-    "password": say("The workbook is protected with a password. Save it without one."),
-    "empty": say("No sheet of the workbook has any content."),
-    "no-sheet": say("There is no sheet “%(name)s” with any content. There is: %(names)s."),
-    "memory": say("Reading the workbook needs too much memory. Divide it, or save it as CSV."),
-    "time": say("Reading the workbook took too long. Divide it, or save it as CSV."),
-    "inflates": say("The workbook unpacks to more than %(most)s MB. Divide it, or save it as CSV."),
-    "rows": say("The sheet has cells below row %(most)s. Divide the list, or clear what stands there."),
-    "columns": say("The sheet has cells beyond column %(most)s. Clear what stands there."),
-    "sparse": say(
+    "password": msg("The workbook is protected with a password. Save it without one."),
+    "empty": msg("No sheet of the workbook has any content."),
+    "no-sheet": msg("There is no sheet “%(name)s” with any content. There is: %(names)s."),
+    "memory": msg("Reading the workbook needs too much memory. Divide it, or save it as CSV."),
+    "time": msg("Reading the workbook took too long. Divide it, or save it as CSV."),
+    "inflates": msg("The workbook unpacks to more than %(most)s MB. Divide it, or save it as CSV."),
+    "rows": msg("The sheet has cells below row %(most)s. Divide the list, or clear what stands there."),
+    "columns": msg("The sheet has cells beyond column %(most)s. Clear what stands there."),
+    "sparse": msg(
         "The sheet reaches to row %(rows)s and column %(columns)s but is almost empty. "
         "Clear what stands far from the table."
     ),
@@ -69,7 +69,7 @@ def read_workbook(data: bytes, sheet: str = "") -> Table:
 
 def _refused(answer: dict[str, Any]) -> ReadError:
     sentence = _WHY[answer.pop("refused")]
-    return ReadError(say(sentence.msgid, **answer) if answer else sentence)
+    return ReadError(msg(sentence.msgid, **answer) if answer else sentence)
 
 
 def _table(answer: bytes) -> Table:
@@ -86,4 +86,6 @@ def _table(answer: bytes) -> Table:
         for column, size in zip(columns, sizes, strict=True):
             column.extend(answer[end + 1 : end + 1 + size].decode().split("\0"))
             end += size
-    return Table(Grid(tuple(columns), lines), How(about["kind"], "", about["sheet"]), tuple(about["sheets"]))
+    return Table(
+        Grid(tuple(columns), lines), ReadOptions(about["kind"], "", about["sheet"]), tuple(about["sheets"])
+    )

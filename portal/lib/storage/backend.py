@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final, Protocol
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 class OutOfReach(OSError):  # noqa: N818 - it reads as what happened
@@ -19,7 +19,7 @@ class OutOfReach(OSError):  # noqa: N818 - it reads as what happened
     Not a `Refused`: the worker tries again what failed by it, and gives up what is refused.
     """
 
-    sentence: Final[Sentence] = say(
+    sentence: Final[LazyMessage] = msg(
         "The files of this portal cannot be reached at the moment, and nothing was changed. "
         "Try again in a few minutes."
     )

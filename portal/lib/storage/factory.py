@@ -20,7 +20,10 @@ def open_files(settings: Settings, folder: Path) -> FileStore:
 
     parts = urlsplit(settings.files_at)
     bucket = open_bucket(
-        f"{parts.scheme}://{parts.netloc}", parts.path.strip("/"), region=settings.files_region,
-        key=settings.files_key, secret=settings.files_secret,
-    )  # fmt: skip
+        f"{parts.scheme}://{parts.netloc}",
+        parts.path.strip("/"),
+        region=settings.files_region,
+        key=settings.files_key,
+        secret=settings.files_secret,
+    )
     return FileStore(bucket.below(folder.name))

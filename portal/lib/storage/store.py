@@ -13,10 +13,10 @@ from collections.abc import Callable, Collection, Iterator
 from datetime import datetime, timedelta
 from typing import Final
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.lib.storage.backend import Place
 
 SAFE: Final = timedelta(days=2)
@@ -55,9 +55,9 @@ class FileStore:
         if data is None:
             data = self._brought_back(digest)
         if data is None:
-            raise NotFound(say("A file is missing from the store. Tell the administrator."))
+            raise NotFound(msg("A file is missing from the store. Tell the administrator."))
         if digest_bytes(data) != digest:
-            raise NotFound(say("A file in the store is damaged. Tell the administrator."))
+            raise NotFound(msg("A file in the store is damaged. Tell the administrator."))
         return data
 
     def remove(self, digest: str) -> None:
@@ -108,7 +108,7 @@ class FileStore:
             owner = self.place.read(OWNER)
         return owner == installation.encode()
 
-    def may_have_orphans(self, act: Act) -> bool:
+    def may_have_orphans(self, act: Actor) -> bool:
         """Whether there is a file old enough for `sweep`: a look."""
         return next(self._older(self.place, act.at - SAFE), None) is not None
 

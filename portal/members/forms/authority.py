@@ -13,7 +13,7 @@ from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.authority_rules import MAX_BYTES, MAX_FILES, MAX_REASON, MAX_WORDS
 from portal.web.context import language
-from portal.web.forms import Form, ProofForm, a_year_in_reach
+from portal.web.forms import Form, StepUpForm, validate_year
 from portal.web.jinja.filters import reader_zone
 
 _ACCEPTED = {"accept": "application/pdf,image/png,image/jpeg"}
@@ -26,15 +26,15 @@ def _end_of(day: date | None) -> datetime | None:
     return datetime.combine(day, time(23, 59, 59), reader_zone()).astimezone(UTC)
 
 
-class ClaimForm(ProofForm):
+class ClaimForm(StepUpForm):
     """That somebody else may commit the member, and on what that rests."""
 
     permission = Permission.authority_claim
 
     kind = RadioField(_l("What does the authority rest on?"), validate_choice=False)
     words = StringField(_l("Title held, or who gave the power"), [InputRequired(), Length(max=MAX_WORDS)])
-    document_date = DateField(_l("Date of the document"), [Optional(), a_year_in_reach])
-    valid_until = DateField(_l("Valid until, if it is for a time"), [Optional(), a_year_in_reach])
+    document_date = DateField(_l("Date of the document"), [Optional(), validate_year])
+    valid_until = DateField(_l("Valid until, if it is for a time"), [Optional(), validate_year])
     files = MultipleFileField(_l("Documents"), render_kw=_ACCEPTED)
 
     def offer(self, *, staff: bool) -> None:
@@ -49,12 +49,14 @@ class ClaimForm(ProofForm):
         """What was entered; a kind that is none is refused as one that was not offered."""
         known = {one.value: one for one in members.AuthorityKind}
         return members.Basis(
-            known.get(self.kind.data or "", members.AuthorityKind.stated), self.words.data or "",
-            self.document_date.data, _end_of(self.valid_until.data),
-        )  # fmt: skip
+            known.get(self.kind.data or "", members.AuthorityKind.stated),
+            self.words.data or "",
+            self.document_date.data,
+            _end_of(self.valid_until.data),
+        )
 
 
-class DecideForm(ProofForm):
+class DecideForm(StepUpForm):
     """Staff verifies or refuses what it has in front of it."""
 
     permission = Permission.authority_verify
@@ -69,7 +71,7 @@ class AskForm(Form):
     question = TextAreaField(_l("Question to the member"), [InputRequired(), Length(max=MAX_REASON)])
 
 
-class MoreForm(ProofForm):
+class MoreForm(StepUpForm):
     """An answer to staff, or more documents."""
 
     permission = Permission.authority_claim
@@ -78,7 +80,7 @@ class MoreForm(ProofForm):
     files = MultipleFileField(_l("Further documents"), render_kw=_ACCEPTED)
 
 
-class WithdrawForm(ProofForm):
+class WithdrawForm(StepUpForm):
     """An authority, or a claim of it, is taken back."""
 
     permission = Permission.authority_withdraw

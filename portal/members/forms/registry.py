@@ -25,7 +25,7 @@ from wtforms.widgets import CheckboxInput, ListWidget
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
 from portal.web.context import language
-from portal.web.forms import Form, ProofForm
+from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _KINDS = [("company", _l("Company")), ("association", _l("Association"))]
@@ -89,11 +89,19 @@ class MemberForm(Form):
     def showing(cls, view: members.MemberView) -> MemberForm:
         """The form with a member's present entry, and its digest."""
         return cls(
-            kind=view.kind, name_en=view.names.get("en", ""), name_ja=view.names.get("ja", ""),
-            name_kana=view.reading, category=view.category, country=view.country, weight=view.weight,
-            slug=view.slug or "", corporate_number=view.corporate_number or "", lei=view.lei or "",
-            contact_email=view.contact_email, shown=view.digest,
-        )  # fmt: skip
+            kind=view.kind,
+            name_en=view.names.get("en", ""),
+            name_ja=view.names.get("ja", ""),
+            name_kana=view.reading,
+            category=view.category,
+            country=view.country,
+            weight=view.weight,
+            slug=view.slug or "",
+            corporate_number=view.corporate_number or "",
+            lei=view.lei or "",
+            contact_email=view.contact_email,
+            shown=view.digest,
+        )
 
 
 class ImportForm(Form):
@@ -109,7 +117,7 @@ class ConfirmForm(Form):
     shown = HiddenField()
 
 
-class InviteForm(ProofForm):
+class InviteForm(StepUpForm):
     """One person to invite."""
 
     permission = Permission.invitation_send
@@ -128,7 +136,7 @@ class InviteForm(ProofForm):
         return {key: text for key, text in (("ja", self.title_ja.data), ("en", self.title_en.data)) if text}
 
 
-class InviteManyForm(ProofForm):
+class InviteManyForm(StepUpForm):
     """Many people to invite, a line each, pasted or in a file."""
 
     permission = Permission.invitation_send
@@ -138,7 +146,7 @@ class InviteManyForm(ProofForm):
     language = SelectField(_l("Language of the mail"), choices=list(LANGUAGE_NAMES.items()))
 
 
-class SeatForm(ProofForm):
+class SeatForm(StepUpForm):
     """A seat's roles and title."""
 
     permission = Permission.seat_manage
@@ -150,13 +158,13 @@ class SeatForm(ProofForm):
     title = InviteForm.title
 
 
-class EndForm(ProofForm):
+class EndForm(StepUpForm):
     """The question whether a seat is to end."""
 
     permission = Permission.seat_manage
 
 
-class HandOverForm(ProofForm):
+class HandOverForm(StepUpForm):
     """Who takes a seat over."""
 
     permission = Permission.seat_manage
@@ -194,13 +202,13 @@ class RedirectForm(Form):
     why = TextAreaField(_l("If you like, say why"), [Length(max=2_000)])
 
 
-class NamedForm(ProofForm):
+class NamedForm(StepUpForm):
     """The question whether the colleague is to be invited whom the invited person named."""
 
     permission = Permission.invitation_send
 
 
-class AddressForm(ProofForm):
+class AddressForm(StepUpForm):
     """Another address for an invitation that did not arrive."""
 
     permission = Permission.invitation_send
@@ -262,8 +270,11 @@ class AssociationForm(Form):
                 "en": [line.strip() for line in (self.address_en.data or "").splitlines()],
                 "ja": [line.strip() for line in (self.address_ja.data or "").splitlines()],
             },
-            "code": self.code.data, "contact": self.contact.data, "language": self.language.data,
-            "order_rule": self.order_rule.data or "", "shown": self.shown.data or None,
+            "code": self.code.data,
+            "contact": self.contact.data,
+            "language": self.language.data,
+            "order_rule": self.order_rule.data or "",
+            "shown": self.shown.data or None,
             "choices": {
                 "members_get_addressee_edition": bool(self.addressee_edition.data),
                 "calendar": self.calendar.data or "western",
@@ -276,7 +287,7 @@ class AssociationForm(Form):
                 ),
                 "vote_reminders_most": self.vote_reminders_most.data,
             },
-        }  # fmt: skip
+        }
 
     @classmethod
     def showing(cls, view: members.AssociationView | None) -> AssociationForm:
@@ -288,25 +299,31 @@ class AssociationForm(Form):
                 vote_reminders_most=members.vote_most({}),
             )
         return cls(
-            name_en=view.names.get("en", ""), name_ja=view.names.get("ja", ""), code=view.code,
+            name_en=view.names.get("en", ""),
+            name_ja=view.names.get("ja", ""),
+            code=view.code,
             address_en="\n".join(view.address.get("en", [])),
             address_ja="\n".join(view.address.get("ja", [])),
-            contact=view.contact, language=view.language, order_rule=view.order_rule, shown=view.digest,
-            calendar=view.calendar, reminders=", ".join(map(str, members.reminder_days(view.settings))),
+            contact=view.contact,
+            language=view.language,
+            order_rule=view.order_rule,
+            shown=view.digest,
+            calendar=view.calendar,
+            reminders=", ".join(map(str, members.reminder_days(view.settings))),
             addressee_edition=bool(view.settings.get("members_get_addressee_edition")),
             two_people=bool(view.settings.get("two_people")),
             officers_apart=bool(view.settings.get("officers_apart")),
             second_factor_for_all=view.second_factor_for_all,
             vote_reminders=", ".join(map(str, members.vote_schedule(view.settings))),
             vote_reminders_most=members.vote_most(view.settings),
-        )  # fmt: skip
+        )
 
 
 def _lines(text: str | None) -> list[str]:
     return [one.lstrip("@") for one in (text or "").replace(",", " ").split() if one]
 
 
-class ProviderForm(ProofForm):
+class ProviderForm(StepUpForm):
     """A company's identity provider. The issuer is given once; an empty secret leaves the kept one."""
 
     permission = Permission.provider_manage
@@ -324,13 +341,15 @@ class ProviderForm(ProofForm):
         """What was typed, as `change_provider` takes it."""
         hours = self.max_age.data
         return {
-            "name": self.name.data or "", "client_id": self.client_id.data or "",
-            "secret": self.secret.data or "", "domains": _lines(self.domains.data),
+            "name": self.name.data or "",
+            "client_id": self.client_id.data or "",
+            "secret": self.secret.data or "",
+            "domains": _lines(self.domains.data),
             "max_age": None if hours is None else timedelta(hours=hours),
-        }  # fmt: skip
+        }
 
 
-class SwitchForm(ProofForm):
+class SwitchForm(StepUpForm):
     """A provider put out of use, or into use again."""
 
     permission = Permission.provider_manage

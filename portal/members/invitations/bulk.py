@@ -14,10 +14,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core import normalization
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Invalid, Problem, Refused, Stale
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, PortalError, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import MEMBER_ROLES, Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView, MemberView, original_language
@@ -47,7 +47,7 @@ class PlannedInvitation:
     title: Mapping[str, str]
     language: str | None
     authority: str
-    problems: tuple[Sentence, ...]
+    problems: tuple[LazyMessage, ...]
     suggestions: tuple[str, ...] = ()
 
     @property
@@ -72,23 +72,32 @@ class Plan:
         """Over everything that the preview shows."""
         return digest_of(
             [
-                [row.line, row.member and row.member.id, row.email, row.name, sorted(row.roles),
-                 dict(row.title), row.language, row.authority, [one.as_json() for one in row.problems]]
+                [
+                    row.line,
+                    row.member and row.member.id,
+                    row.email,
+                    row.name,
+                    sorted(row.roles),
+                    dict(row.title),
+                    row.language,
+                    row.authority,
+                    [one.as_json() for one in row.problems],
+                ]
                 for row in self.rows
             ]
-        )  # fmt: skip
+        )
 
 
 def plan_invitations(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     lines: Sequence[InvitationLine],
     roles: Collection[Role],
     language: str | None = None,
 ) -> Plan:
     """What would become of each line; *roles* and *language* are for lines that name none. Sends nothing."""
-    require(act, Permission.member_import)
+    require_permission(act, Permission.member_import)
     registry = _Registry(session)
     seen: dict[tuple[str, str], int] = {}
     return Plan(tuple(_planned(session, act, registry, line, roles, language, seen) for line in lines))
@@ -96,7 +105,7 @@ def plan_invitations(
 
 def _planned(  # noqa: PLR0917 - a step of plan_invitations
     session: Session,
-    act: Act,
+    act: Actor,
     registry: _Registry,
     line: InvitationLine,
     roles: Collection[Role],
@@ -110,7 +119,7 @@ def _planned(  # noqa: PLR0917 - a step of plan_invitations
     if line.name and (wrong := name_problem(line.name)):
         problems.append(wrong)
     if not chosen or not chosen <= MEMBER_ROLES:
-        problems.append(say("Choose at least one role, of those that this seat can have."))
+        problems.append(msg("Choose at least one role, of those that this seat can have."))
     if wrong := authority_problem(chosen, line.authority):
         problems.append(wrong)
     if member is not None and not problems:
@@ -118,20 +127,29 @@ def _planned(  # noqa: PLR0917 - a step of plan_invitations
         first = seen.setdefault((member.id, address_key(line.email)), line.line)
         if first != line.line:
             value = f"{line.member}, {line.email}"
-            problems.append(say("“%(value)s” stands in line %(line)s already.", value=value, line=first))
+            problems.append(msg("“%(value)s” stands in line %(line)s already.", value=value, line=first))
         try:
             refuse_second(session, act, line.email, member.id)
-        except Refused as refusal:
+        except PortalError as refusal:
             problems.append(refusal.sentence)
     return PlannedInvitation(
-        line.line, line.member, member, line.email, line.name, chosen, line.title, line.language or language,
-        line.authority, tuple(problems), suggestions,
-    )  # fmt: skip
+        line.line,
+        line.member,
+        member,
+        line.email,
+        line.name,
+        chosen,
+        line.title,
+        line.language or language,
+        line.authority,
+        tuple(problems),
+        suggestions,
+    )
 
 
 def invite_many(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     lines: Sequence[InvitationLine],
     roles: Collection[Role],
@@ -141,25 +159,34 @@ def invite_many(
 ) -> tuple[InvitationView, ...]:
     """Send what the preview with the digest *shown* showed: all lines, or with *only_right* the right ones.
 
-    Raises `ProofNeeded` without a proof for this very list, `Stale` where a line would now become something
-    else, `Invalid` with every line that is wrong.
+    Raises `ProofNeeded` without a proof for this very list, `StaleDataError` where a line would now become something
+    else, `ValidationError` with every line that is wrong.
     """
     plan = plan_invitations(session, act, lines=lines, roles=roles, language=language)
-    require(act, Permission.invitation_send, about=about_of(MANY, shown))
+    require_permission(act, Permission.invitation_send, about=step_up_binding(MANY, shown))
     if plan.digest != shown:
-        raise Stale(say("Something changed since you looked at the list. Look at it again, then send it."))
+        raise StaleDataError(
+            msg("Something changed since you looked at the list. Look at it again, then send it.")
+        )
     if not only_right and len(plan.right) < len(plan.rows):
-        raise Invalid(
-            Problem(f"line {row.line}", problem) for row in plan.rows for problem in row.problems
-        )  # fmt: skip
+        raise ValidationError(
+            FieldError(f"line {row.line}", problem) for row in plan.rows for problem in row.problems
+        )
     return tuple(
         offer(
-            session, act, email=row.email, name=row.name, roles=row.roles,
-            member_id=row.member.id if row.member else None, language=row.language, title=row.title,
-            authority=row.authority, by_staff=act.is_staff,
+            session,
+            act,
+            email=row.email,
+            name=row.name,
+            roles=row.roles,
+            member_id=row.member.id if row.member else None,
+            language=row.language,
+            title=row.title,
+            authority=row.authority,
+            by_staff=act.is_staff,
         )
         for row in plan.right
-    )  # fmt: skip
+    )
 
 
 # --- whom a line means ----------------------------------------------------------------------------
@@ -183,15 +210,15 @@ class _Registry:
             }:
                 self.by_name[name].append(view)
 
-    def find(self, typed: str) -> tuple[MemberView | None, Sentence | None, tuple[str, ...]]:
+    def find(self, typed: str) -> tuple[MemberView | None, LazyMessage | None, tuple[str, ...]]:
         """The member; or what is wrong, and names like the one typed."""
         found = self.by_name.get(_folded(typed), [])
         if len(found) == 1:
             return found[0], None, ()
         if found:
-            sentence = say("%(n)s members are called “%(name)s”; give the code.", n=len(found), name=typed)
+            sentence = msg("%(n)s members are called “%(name)s”; give the code.", n=len(found), name=typed)
             return None, sentence, tuple(one.slug or one.id for one in found)
-        return None, say("No member is called “%(name)s”.", name=typed), self._like(typed)
+        return None, msg("No member is called “%(name)s”.", name=typed), self._like(typed)
 
     def _like(self, typed: str) -> tuple[str, ...]:
         self.looked_up += 1

@@ -13,8 +13,8 @@ from typing import Final
 
 from babel import Locale
 
-from portal.core.errors import Problem
-from portal.core.i18n.messages import LANGUAGES, Sentence, say
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.permissions import MEMBER_ROLES, Role
 from portal.identity.people.email_addresses import address_key, address_problem
 from portal.lib.spreadsheets.reader import ReadError, open_table
@@ -24,15 +24,29 @@ MAX_LINES: Final = 2_000
 MAX_BYTES: Final = 4 << 20
 
 COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
-    "member": ("member", "code", "slug", "company", "member code", "corporate number", "lei",
-               "会員", "会社", "会社名", "会員コード", "コード", "法人番号", "会員名"),
+    "member": (
+        "member",
+        "code",
+        "slug",
+        "company",
+        "member code",
+        "corporate number",
+        "lei",
+        "会員",
+        "会社",
+        "会社名",
+        "会員コード",
+        "コード",
+        "法人番号",
+        "会員名",
+    ),
     "email": ("email", "e-mail", "mail", "e-mail address", "address", "メール", "メールアドレス"),
     "name": ("name", "person", "氏名", "名前", "担当者", "担当者名", "お名前"),
     "authority": ("authority", "basis", "basis of authority", "権限", "権限の根拠", "署名権限"),
     "roles": ("roles", "role", "役割", "権限区分"),
     "title": ("title", "position", "役職", "肩書", "職名"),
     "language": ("language", "lang", "言語"),
-}  # fmt: skip
+}
 """Each column and the headings under which it is found; without headings the first four, in this order."""
 _PLAIN: Final = ("member", "email", "name", "authority")
 
@@ -53,7 +67,7 @@ class InvitationLine:
     roles: frozenset[Role] | None = None
     title: Mapping[str, str] = field(default_factory=dict)
     language: str | None = None
-    problems: tuple[Sentence, ...] = ()
+    problems: tuple[LazyMessage, ...] = ()
 
 
 # --- from a file or a paste to cells --------------------------------------------------------------
@@ -62,7 +76,7 @@ class InvitationLine:
 def text_of_file(data: bytes) -> str:
     """A file's rows (CSV in any usual encoding, XLSX or ODS) as lines to be pasted. Raises `ReadError`."""
     if len(data) > MAX_BYTES:
-        raise ReadError(say("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
+        raise ReadError(msg("The file is larger than %(most)s MB. Divide it.", most=MAX_BYTES >> 20))
     grid = open_table(data, max_rows=MAX_LINES).grid
     out = io.StringIO(newline="")
     writer = csv.writer(out, delimiter="\t", lineterminator="\n")
@@ -72,7 +86,7 @@ def text_of_file(data: bytes) -> str:
     return out.getvalue().rstrip("\n")
 
 
-def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[Problem, ...]]:
+def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[FieldError, ...]]:
     """The lines of *text*, and what is wrong with it as a whole; what is wrong with a line is in the line.
 
     Comma, tab or semicolon; empty lines are left out. A first line without an @ is taken for headings:
@@ -92,9 +106,11 @@ def read_invitation_lines(text: str) -> tuple[tuple[InvitationLine, ...], tuple[
             lines.append(_line(number, columns, cells, seen))
         first = False
         if len(lines) > MAX_LINES:
-            return (), (Problem("lines", say("The list has more than %(n)s lines. Divide it.", n=MAX_LINES)),)
+            return (), (
+                FieldError("lines", msg("The list has more than %(n)s lines. Divide it.", n=MAX_LINES)),
+            )
     if not lines:
-        return (), (Problem("lines", say("There is no line with an e-mail address.")),)
+        return (), (FieldError("lines", msg("There is no line with an e-mail address.")),)
     return tuple(lines), ()
 
 
@@ -128,32 +144,38 @@ def _line(
     number: int, columns: Sequence[str | None], cells: Sequence[str], seen: dict[tuple[str, str], int]
 ) -> InvitationLine:
     found = {column: cell for column, cell in zip(columns, cells, strict=False) if column and cell}
-    problems: list[Sentence] = []
+    problems: list[LazyMessage] = []
     if len(cells) > len(columns) and any(cells[len(columns) :]):
-        problems.append(say("The line has more cells than there are columns."))
+        problems.append(msg("The line has more cells than there are columns."))
     roles, unknown = read_roles(found.get("roles", ""))
-    problems += [say("“%(word)s” is not a role of a member’s people.", word=word) for word in unknown]
+    problems += [msg("“%(word)s” is not a role of a member’s people.", word=word) for word in unknown]
     language = _languages().get(_key(found.get("language", "")))
     if found.get("language") and language is None:
-        problems.append(say("“%(word)s” is not a language of the portal.", word=found["language"]))
+        problems.append(msg("“%(word)s” is not a language of the portal.", word=found["language"]))
     line = InvitationLine(
-        number, found.get("member", ""), found.get("email", ""), found.get("name", ""),
-        found.get("authority", ""), roles, _title(found.get("title", "")), language,
-    )  # fmt: skip
+        number,
+        found.get("member", ""),
+        found.get("email", ""),
+        found.get("name", ""),
+        found.get("authority", ""),
+        roles,
+        _title(found.get("title", "")),
+        language,
+    )
     problems += _address_problems(line, seen)
     return InvitationLine(**{**vars(line), "problems": tuple(problems)})
 
 
-def _address_problems(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[Sentence]:
+def _address_problems(line: InvitationLine, seen: dict[tuple[str, str], int]) -> list[LazyMessage]:
     if not line.member:
-        return [say("Say for which member: its code, its corporate number, its LEI or its exact name.")]
+        return [msg("Say for which member: its code, its corporate number, its LEI or its exact name.")]
     if problem := address_problem(line.email):
         return [problem]
     first = seen.setdefault((_key(line.member), address_key(line.email)), line.line)
     if first == line.line:
         return []
     value = f"{line.member}, {line.email}"
-    return [say("“%(value)s” stands in line %(line)s already.", value=value, line=first)]
+    return [msg("“%(value)s” stands in line %(line)s already.", value=value, line=first)]
 
 
 def _title(text: str) -> dict[str, str]:

@@ -32,19 +32,34 @@ def view_of(
     at = None
     if row.remind and row.state is InvitationState.pending:
         days = schedule(association.settings if association else {})
-        at = next_reminder(
-            days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at
-        )  # fmt: skip
+        at = next_reminder(days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at)
     return InvitationView(
-        row.id, row.member_id, names.get(row.member_id or ""), row.email, row.name, row.language,
-        frozenset(Role(role) for role in row.roles), row.title, row.authority, row.state.value, row.sent_at,
-        row.sendings, row.expires_at, row.reason,
+        row.id,
+        row.member_id,
+        names.get(row.member_id or ""),
+        row.email,
+        row.name,
+        row.language,
+        frozenset(Role(role) for role in row.roles),
+        row.title,
+        row.authority,
+        row.state.value,
+        row.sent_at,
+        row.sendings,
+        row.expires_at,
+        row.reason,
         has_account=to_holder and identity.find_person(session, row.email) is not None,
-        message_state=outcome.state if outcome else None, message_error=outcome.error if outcome else None,
-        remind=row.remind, reminders=row.reminders, next_reminder=at, named_name=row.named_name,
-        named_email=row.named_email, settled_at=row.settled_at, answered_at=row.answered_at,
+        message_state=outcome.state if outcome else None,
+        message_error=outcome.error if outcome else None,
+        remind=row.remind,
+        reminders=row.reminders,
+        next_reminder=at,
+        named_name=row.named_name,
+        named_email=row.named_email,
+        settled_at=row.settled_at,
+        answered_at=row.answered_at,
         follows_id=row.follows_id,
-    )  # fmt: skip
+    )
 
 
 def views_of(session: Session, rows: Iterable[Invitation]) -> tuple[InvitationView, ...]:

@@ -13,11 +13,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of
-from portal.core.errors import Conflict, Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, step_up_binding
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.identity.people.email_addresses import address_key, address_problem
 from portal.members.dto import InvitationView
 from portal.members.invitations.dto import views_of
@@ -28,31 +28,31 @@ _LONGEST: Final = 2_000
 
 
 def redirect_invitation(
-    session: Session, act: Act, *, token: str, name: str, email: str, reason: str = ""
+    session: Session, act: Actor, *, token: str, name: str, email: str, reason: str = ""
 ) -> None:
     """Turn the offer down and name the right colleague; once, as every answer. Nobody is written to."""
     row = answerable_link(session, act, token)
     problems = [
-        Problem(where, sentence)
+        FieldError(where, sentence)
         for where, sentence in (
             ("colleague", name_problem(name)),
             ("colleague_email", address_problem(email)),
-            ("why", say("At most %(n)s characters.", n=_LONGEST) if len(reason) > _LONGEST else None),
+            ("why", msg("At most %(n)s characters.", n=_LONGEST) if len(reason) > _LONGEST else None),
         )
         if sentence is not None
     ]
     if not problems and address_key(email) == row.email_key:
-        problems = [Problem("colleague_email", say("This is the address that was invited; name another."))]
+        problems = [FieldError("colleague_email", msg("This is the address that was invited; name another."))]
     if problems:
-        raise Invalid(problems)
-    row.state = move(INVITATION_MOVES, row.state, InvitationState.redirected, called(row))
+        raise ValidationError(problems)
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.redirected, called(row))
     row.answered_at, row.reason = act.at, reason.strip() or None
     row.named_name, row.named_email = name.strip(), email.strip()
     session.flush()
     log.append(session, act, "members:invitation:redirected", row.id, {})
 
 
-def invite_named(session: Session, act: Act, *, invitation_id: str) -> InvitationView:
+def invite_named(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
     """Invite the colleague named, with the same roles at the same member.
 
     Nobody stands for the colleague's authority yet, not even where the association invites: the name
@@ -60,15 +60,22 @@ def invite_named(session: Session, act: Act, *, invitation_id: str) -> Invitatio
     for this colleague.
     """
     named = session.scalar(sa.select(Invitation.named_email).where(Invitation.id == invitation_id))
-    about = about_of(*parts_named(invitation_id, named or ""))
+    about = step_up_binding(*parts_named(invitation_id, named or ""))
     row = managed(session, act, Permission.invitation_send, invitation_id, about)
     if row.state is not InvitationState.redirected or row.settled_at is not None:
-        raise Conflict(say("This has been dealt with already."))
+        raise Conflict(msg("This has been dealt with already."))
     view = offer(
-        session, act, email=row.named_email or "", name=row.named_name or "",
-        roles=[Role(role) for role in row.roles], member_id=row.member_id, by_staff=False,
-        language=row.language, follows=row, instead_of=row.instead_of,
-    )  # fmt: skip
+        session,
+        act,
+        email=row.named_email or "",
+        name=row.named_name or "",
+        roles=[Role(role) for role in row.roles],
+        member_id=row.member_id,
+        by_staff=False,
+        language=row.language,
+        follows=row,
+        instead_of=row.instead_of,
+    )
     row.settled_at = act.at
     session.flush()
     log.append(session, act, "members:invitation:settled", row.id, {"invited": view.id})
@@ -80,18 +87,18 @@ def parts_named(invitation_id: str, email: str) -> tuple[str, ...]:
     return "named", invitation_id, address_key(email)
 
 
-def set_aside(session: Session, act: Act, *, invitation_id: str) -> InvitationView:
+def set_aside(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
     """The answer (a refusal, or a colleague named) has been seen, and nothing is to follow from it."""
     row = managed(session, act, Permission.invitation_follow, invitation_id)
     if row.state not in {InvitationState.redirected, InvitationState.declined} or row.settled_at is not None:
-        raise Conflict(say("This has been dealt with already."))
+        raise Conflict(msg("This has been dealt with already."))
     row.settled_at = act.at
     session.flush()
     log.append(session, act, "members:invitation:settled", row.id, {})
     return views_of(session, [row])[0]
 
 
-def invitation_tasks(session: Session, act: Act) -> tuple[InvitationView, ...]:
+def invitation_tasks(session: Session, act: Actor) -> tuple[InvitationView, ...]:
     """What waits for the acting person among the invitations, the oldest first; see `waits_for_us`.
 
     For staff of every member (and of the association's own for administrators), for a manager of its own.

@@ -10,11 +10,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, about_typed
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, about_typed, step_up_binding
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView
 from portal.members.invitations.dto import message_key, views_of
@@ -32,7 +32,7 @@ BATCH = 200
 # --- reminders ------------------------------------------------------------------------------------
 
 
-def due_reminders(session: Session, act: Act) -> tuple[str, ...]:
+def due_reminders(session: Session, act: Actor) -> tuple[str, ...]:
     """Ids of the invitations to remind of now: open, not expired, the last mail sent, the day come."""
     association = session.get(Association, 1)
     days = schedule(association.settings if association else {})
@@ -49,13 +49,11 @@ def due_reminders(session: Session, act: Act) -> tuple[str, ...]:
 
 
 def _is_due(row: Invitation, days: tuple[int, ...], at: datetime) -> bool:
-    due = next_reminder(
-        days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at
-    )  # fmt: skip
+    due = next_reminder(days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at)
     return due is not None and due <= at
 
 
-def send_reminder(session: Session, act: Act, *, invitation_id: str) -> bool:
+def send_reminder(session: Session, act: Actor, *, invitation_id: str) -> bool:
     """Remind once, if it is still due: of two workers that found it at once, one does. A system act."""
     if Role.system not in act.roles:
         raise NotFound
@@ -69,17 +67,17 @@ def send_reminder(session: Session, act: Act, *, invitation_id: str) -> bool:
     return True
 
 
-def remind_due(act: Act) -> int:
+def remind_due(act: Actor) -> int:
     """Send the reminders that are due, each in a transaction of its own; how many."""
     due = db.read(due_reminders, act)[:BATCH]
     return sum(db.run(send_reminder, act, invitation_id=one) for one in due)
 
 
-def set_reminders(session: Session, act: Act, *, invitation_id: str, remind: bool) -> InvitationView:
+def set_reminders(session: Session, act: Actor, *, invitation_id: str, remind: bool) -> InvitationView:
     """Switch the reminders of one invitation on or off."""
     row = managed(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
-        raise Conflict(say("This invitation has been answered or withdrawn."))
+        raise Conflict(msg("This invitation has been answered or withdrawn."))
     if row.remind != remind:
         row.remind = remind
         session.flush()
@@ -91,7 +89,7 @@ def set_reminders(session: Session, act: Act, *, invitation_id: str, remind: boo
 
 
 def correct_address(
-    session: Session, act: Act, *, invitation_id: str, email: str, name: str | None = None
+    session: Session, act: Actor, *, invitation_id: str, email: str, name: str | None = None
 ) -> InvitationView:
     """Withdraw an open invitation and send it to another address; the old one stays in the history.
 
@@ -99,23 +97,33 @@ def correct_address(
     could have an authority that staff vouched for sent to a mailbox of their own. Needs a proof for this
     invitation and address.
     """
-    about = about_typed(about_of(ADDRESS, invitation_id), [email])
+    about = about_typed(step_up_binding(ADDRESS, invitation_id), [email])
     row = managed(session, act, Permission.invitation_send, invitation_id, about)
     if address_key(email) == row.email_key:
-        raise Invalid([Problem("email", say("The invitation went to this address; give another one."))])
-    row.state = move(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
+        raise ValidationError(
+            [FieldError("email", msg("The invitation went to this address; give another one."))]
+        )
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
     session.flush()
     outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
     log.append(session, act, "members:invitation:revoked", row.id, {})
     return offer(
-        session, act, email=email, name=row.name if name is None else name,
-        roles=[Role(role) for role in row.roles], member_id=row.member_id, language=row.language,
-        title=row.title, authority=row.authority, by_staff=row.by_staff and act.is_staff, follows=row,
+        session,
+        act,
+        email=email,
+        name=row.name if name is None else name,
+        roles=[Role(role) for role in row.roles],
+        member_id=row.member_id,
+        language=row.language,
+        title=row.title,
+        authority=row.authority,
+        by_staff=row.by_staff and act.is_staff,
+        follows=row,
         instead_of=row.instead_of,
-    )  # fmt: skip
+    )
 
 
-def get_invitation(session: Session, act: Act, *, invitation_id: str) -> tuple[InvitationView, ...]:
+def get_invitation(session: Session, act: Actor, *, invitation_id: str) -> tuple[InvitationView, ...]:
     """An invitation that the act may see, followed by those that it took up, the newest first."""
     member_id = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
     if member_id is None:

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 DAYS: Final = (3, 7, 11)
 """Days after the sending on which a reminder goes out, unless the association chose others."""
@@ -49,7 +49,7 @@ def schedule(settings: Mapping[str, Any]) -> tuple[int, ...]:
     return tuple(sorted({day for day in chosen if isinstance(day, int) and 1 <= day <= LAST_DAY}))
 
 
-def read_days(text: str, last: int = LAST_DAY) -> tuple[tuple[int, ...], Sentence | None]:
+def read_days(text: str, last: int = LAST_DAY) -> tuple[tuple[int, ...], LazyMessage | None]:
     """Days as typed, like “3, 7, 11”, in digits of any width; and what is wrong with them, or None.
 
     *last* is the greatest there may be.
@@ -57,7 +57,7 @@ def read_days(text: str, last: int = LAST_DAY) -> tuple[tuple[int, ...], Sentenc
     words = [word for word in re.split(r"[\s,、;]+", unicodedata.normalize("NFKC", text)) if word]
     wrong = [word for word in words if not re.fullmatch("[0-9]{1,2}", word) or not 1 <= int(word) <= last]
     if wrong or len(words) > MOST:
-        return (), say(
+        return (), msg(
             "Give at most %(most)s days from 1 to %(last)s, like “3, 7, 11”; empty means no reminders.",
             most=MOST,
             last=last,

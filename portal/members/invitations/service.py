@@ -21,12 +21,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, Factor, FactorKind, about_of, about_typed, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import LANGUAGES, SOURCE, Sentence, say
+from portal.core.actor import Actor, Factor, FactorKind, about_typed, require_permission, step_up_binding
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import LANGUAGES, SOURCE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, address_problem
 from portal.members.dto import Accepted, InvitationView, SeatView
@@ -55,7 +55,7 @@ def token_hash(token: str) -> str:
 
 def invite(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     email: str,
     name: str,
@@ -67,26 +67,34 @@ def invite(
 ) -> InvitationView:
     """Offer a person a seat at a member (None: at the association), by mail.
 
-    Raises `ProofNeeded` without a proof for this address, member and roles; `Invalid` for a bad address,
+    Raises `ProofNeeded` without a proof for this address, member and roles; `ValidationError` for a bad address,
     `Conflict` where the address is invited or seated there already.
     """
     _require(act, Permission.invitation_send, member_id, about_invited(member_id, email, roles))
     if problem := authority_problem(roles, authority):
-        raise Invalid([*_problems(email, name), Problem("authority", problem)])
+        raise ValidationError([*_problems(email, name), FieldError("authority", problem)])
     return offer(
-        session, act, email=email, name=name, roles=roles, member_id=member_id, language=language,
-        title=title, authority=authority, by_staff=act.is_staff,
-    )  # fmt: skip
+        session,
+        act,
+        email=email,
+        name=name,
+        roles=roles,
+        member_id=member_id,
+        language=language,
+        title=title,
+        authority=authority,
+        by_staff=act.is_staff,
+    )
 
 
 def about_invited(member_id: str | None, email: str, roles: Collection[Role]) -> str:
     """What the proof for an invitation is bound to: the member, who is invited, and as what."""
-    return about_typed(about_of("invite", member_id), [email], [role.value for role in roles])
+    return about_typed(step_up_binding("invite", member_id), [email], [role.value for role in roles])
 
 
 def offer(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     email: str,
     name: str,
@@ -107,7 +115,7 @@ def offer(
     """
     _require(act, Permission.invitation_send, member_id, to_look=True)
     if problems := _problems(email, name):
-        raise Invalid(problems)
+        raise ValidationError(problems)
     person = identity.find_person(session, email)
     check_roles(act, member_id, roles, for_self=person is not None and person.id == act.person_id)
     if member_id is not None:
@@ -115,9 +123,18 @@ def offer(
         refuse_left(db.lock(session, Member, member_id))
     refuse_second(session, act, email, member_id)
     row, token = _add(
-        session, act, email=email, name=name, roles=roles, member_id=member_id, language=language,
-        title=title or {}, authority=authority, by_staff=by_staff, follows=follows,
-    )  # fmt: skip
+        session,
+        act,
+        email=email,
+        name=name,
+        roles=roles,
+        member_id=member_id,
+        language=language,
+        title=title or {},
+        authority=authority,
+        by_staff=by_staff,
+        follows=follows,
+    )
     row.instead_of = instead_of
     _mail(session, act, row, token)
     return view_of(session, row)
@@ -126,26 +143,26 @@ def offer(
 def refuse_left(member: Member) -> None:
     """`Conflict` where the member has left the association: nobody comes to a seat there any more."""
     if member.left_at is not None:
-        raise Conflict(say("This company is no longer a member of the association."))
+        raise Conflict(msg("This company is no longer a member of the association."))
 
 
-def _problems(email: str, name: str) -> list[Problem]:
+def _problems(email: str, name: str) -> list[FieldError]:
     found = (("email", address_problem(email)), ("name", name_problem(name) if name.strip() else None))
-    return [Problem(where, sentence) for where, sentence in found if sentence is not None]
+    return [FieldError(where, sentence) for where, sentence in found if sentence is not None]
 
 
-def name_problem(name: str) -> Sentence | None:
+def name_problem(name: str) -> LazyMessage | None:
     """What is wrong with a name that the portal will write into a mail and beside a signature, or None.
 
     A line break in it would let whoever invites write sentences of their own under the association's
     name; a direction mark lets one name look like another (UAX #9; Trojan Source, CVE-2021-42574).
     """
     if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
-        return say("There are invisible control characters in this text; type it again.")
+        return msg("There are invisible control characters in this text; type it again.")
     return identity.name_problem(name)
 
 
-def refuse_second(session: Session, act: Act, email: str, member_id: str | None) -> None:
+def refuse_second(session: Session, act: Actor, email: str, member_id: str | None) -> None:
     """`Conflict` where the address is invited or seated there already (for this room)."""
     waiting = session.scalars(
         sa.select(Invitation).where(
@@ -156,19 +173,19 @@ def refuse_second(session: Session, act: Act, email: str, member_id: str | None)
         )
     ).first()
     if waiting is not None:
-        raise Conflict(say("%(email)s is invited already. Send that invitation again instead.", email=email))
+        raise Conflict(msg("%(email)s is invited already. Send that invitation again instead.", email=email))
     person = identity.find_person(session, email)
     if person is not None:
         seat = sa.select(Seat.id).where(
             Seat.person_id == person.id, Seat.member_id == member_id, Seat.ended_at.is_(None)
         )
         if session.scalar(seat) is not None:
-            raise Conflict(say("%(email)s has a seat there already. Change its roles instead.", email=email))
+            raise Conflict(msg("%(email)s has a seat there already. Change its roles instead.", email=email))
 
 
 def _add(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     email: str,
     name: str,
@@ -184,44 +201,62 @@ def _add(
     chosen = language or (association.language if association else SOURCE)
     token = secrets.token_urlsafe(32)
     row = Invitation(
-        id=new_id(), member_id=member_id, email=email.strip(), email_key=address_key(email),
-        name=name.strip(), language=chosen if chosen in LANGUAGES else SOURCE,
-        roles=sorted(role.value for role in roles), title={key: text for key, text in title.items() if text},
-        authority=authority.strip(), token_hash=token_hash(token), state=InvitationState.pending,
-        created_at=act.at, sent_at=act.at, sendings=1, expires_at=act.at + VALID_FOR,
-        invited_by=act.person_id, by_staff=by_staff, remind=True, reminders=0,
+        id=new_id(),
+        member_id=member_id,
+        email=email.strip(),
+        email_key=address_key(email),
+        name=name.strip(),
+        language=chosen if chosen in LANGUAGES else SOURCE,
+        roles=sorted(role.value for role in roles),
+        title={key: text for key, text in title.items() if text},
+        authority=authority.strip(),
+        token_hash=token_hash(token),
+        state=InvitationState.pending,
+        created_at=act.at,
+        sent_at=act.at,
+        sendings=1,
+        expires_at=act.at + VALID_FOR,
+        invited_by=act.person_id,
+        by_staff=by_staff,
+        remind=True,
+        reminders=0,
         follows_id=follows.id if follows else None,
-    )  # fmt: skip
+    )
     session.add(row)
     session.flush()
     log.append(session, act, "members:invitation:sent", row.id, {"member": member_id, "roles": row.roles})
     return row, token
 
 
-def _mail(session: Session, act: Act, row: Invitation, token: str, *, reminder: bool = False) -> None:
+def _mail(session: Session, act: Actor, row: Invitation, token: str, *, reminder: bool = False) -> None:
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
     association = session.get(Association, 1)
     known = identity.find_person(session, row.email)  # who has an account has chosen a language
     inviter = identity.people(session, [row.invited_by]).get(row.invited_by) if row.invited_by else None
     outbox.add(
-        session, act, key=message_key(row.id, row.sendings), to=row.email,
+        session,
+        act,
+        key=message_key(row.id, row.sendings),
+        to=row.email,
         language=known.language if known else row.language,
         template="invitation_reminder" if reminder else "invitation",
         context={
-            "name": row.name, "member_names": names and dict(names),
+            "name": row.name,
+            "member_names": names and dict(names),
             "association_names": association.names if association else {},
             "contact": association.contact if association else "",
-            "invited_by": inviter.name if inviter else "", "expires_at": row.expires_at.isoformat(),
+            "invited_by": inviter.name if inviter else "",
+            "expires_at": row.expires_at.isoformat(),
         },
         secret={"path": f"/invitation/{token}"},
-    )  # fmt: skip
+    )
 
 
-def resend_invitation(session: Session, act: Act, *, invitation_id: str) -> InvitationView:
+def resend_invitation(session: Session, act: Actor, *, invitation_id: str) -> InvitationView:
     """Send it again: with a new link, valid for 14 days from now. The old link is worth nothing."""
     row = managed(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
-        raise Conflict(say("This invitation has been answered or withdrawn."))
+        raise Conflict(msg("This invitation has been answered or withdrawn."))
     row.sent_at, row.expires_at = act.at, act.at + VALID_FOR
     row.reminders, row.reminded_at = 0, None
     _send_anew(session, act, row)
@@ -229,7 +264,7 @@ def resend_invitation(session: Session, act: Act, *, invitation_id: str) -> Invi
     return view_of(session, row)
 
 
-def _send_anew(session: Session, act: Act, row: Invitation, *, reminder: bool = False) -> None:
+def _send_anew(session: Session, act: Actor, row: Invitation, *, reminder: bool = False) -> None:
     """A new mail with a new link; what was sent before is worth nothing, what waits is not sent."""
     outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
     token = secrets.token_urlsafe(32)
@@ -239,7 +274,7 @@ def _send_anew(session: Session, act: Act, row: Invitation, *, reminder: bool = 
     _mail(session, act, row, token, reminder=reminder)
 
 
-def remind(session: Session, act: Act, row: Invitation) -> None:
+def remind(session: Session, act: Actor, row: Invitation) -> None:
     """One reminder (for this room, of a row that is locked and due); the invitation expires as before."""
     row.reminders += 1
     row.reminded_at = act.at
@@ -247,31 +282,31 @@ def remind(session: Session, act: Act, row: Invitation) -> None:
     log.append(session, act, "members:invitation:reminded", row.id, {"reminders": row.reminders})
 
 
-def revoke_invitation(session: Session, act: Act, *, invitation_id: str) -> str | None:
+def revoke_invitation(session: Session, act: Actor, *, invitation_id: str) -> str | None:
     """Withdraw it: the link is worth nothing from now on. Returns the member's id (None: the association)."""
     row = managed(session, act, Permission.invitation_revoke, invitation_id)
     take_back(session, act, row)
     return row.member_id
 
 
-def take_back(session: Session, act: Act, row: Invitation) -> None:
+def take_back(session: Session, act: Actor, row: Invitation) -> None:
     """The withdrawal itself, of a row that is locked (for this room, after its checks)."""
-    row.state = move(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, called(row))
     session.flush()
     outbox.withdraw(session, act, key=message_key(row.id, row.sendings))
     log.append(session, act, "members:invitation:revoked", row.id, {})
 
 
 def _require(
-    act: Act, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
+    act: Actor, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
 ) -> None:
-    require(act, permission, member_id=member_id, about=about, to_look=to_look)
+    require_permission(act, permission, member_id=member_id, about=about, to_look=to_look)
     if member_id is None and not act.is_staff:
         raise NotFound
 
 
 def managed(
-    session: Session, act: Act, permission: Permission, invitation_id: str, about: str = ""
+    session: Session, act: Actor, permission: Permission, invitation_id: str, about: str = ""
 ) -> Invitation:
     """The invitation, locked, if the act may manage it (for this room); told of to nobody else.
 
@@ -285,12 +320,12 @@ def managed(
     return db.lock(session, Invitation, invitation_id)
 
 
-def require_reading(act: Act, member_id: str | None) -> None:
+def require_reading(act: Actor, member_id: str | None) -> None:
     """Stop unless the act may see the invitations of a member, None: of the association (for this room)."""
     _require(act, Permission.seat_read, member_id)
 
 
-def list_invitations(session: Session, act: Act, *, member_id: str | None) -> tuple[InvitationView, ...]:
+def list_invitations(session: Session, act: Actor, *, member_id: str | None) -> tuple[InvitationView, ...]:
     """The invitations of a member (None: of the association), newest first, each with its message's state."""
     require_reading(act, member_id)
     query = sa.select(Invitation).where(Invitation.member_id == member_id).order_by(Invitation.id.desc())
@@ -303,9 +338,9 @@ def has_pending_invitations(session: Session) -> bool:
     return session.scalar(pending.limit(1)) is not None
 
 
-def called(row: Invitation) -> Sentence:
+def called(row: Invitation) -> LazyMessage:
     """How a refusal names the invitation."""
-    return say("The invitation of %(email)s", email=row.email)
+    return msg("The invitation of %(email)s", email=row.email)
 
 
 # --- answering ------------------------------------------------------------------------------------
@@ -326,12 +361,12 @@ def _by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
     row = session.scalars(query.execution_options(populate_existing=True)).first()
     if row is None:
         raise NotFound(
-            say("This link is not (or no longer) valid. Ask the association for a new invitation.")
+            msg("This link is not (or no longer) valid. Ask the association for a new invitation.")
         )
     return row
 
 
-def read_invitation(session: Session, _act: Act, *, token: str) -> InvitationView:
+def read_invitation(session: Session, _act: Actor, *, token: str) -> InvitationView:
     """What the holder of the link is offered, answered or not. Changes nothing.
 
     Raises `NotFound` for a link that never was, or was replaced by a newer one.
@@ -339,29 +374,29 @@ def read_invitation(session: Session, _act: Act, *, token: str) -> InvitationVie
     return view_of(session, _by_hash(session, _hash_of_link(token), lock=False), to_holder=True)
 
 
-def answerable_link(session: Session, act: Act, token: str) -> Invitation:
+def answerable_link(session: Session, act: Actor, token: str) -> Invitation:
     """As `answerable`, by the link's token."""
     return answerable(session, act, _hash_of_link(token))
 
 
-def answerable(session: Session, act: Act, hashed: str) -> Invitation:
+def answerable(session: Session, act: Actor, hashed: str) -> Invitation:
     """The row of the invitation with this token hash, locked, while it can be answered (for this room)."""
     row = _by_hash(session, hashed, lock=True)
     if row.state is InvitationState.accepted:
-        raise Conflict(say("This invitation was accepted already. Sign in with your password."))
+        raise Conflict(msg("This invitation was accepted already. Sign in with your password."))
     if row.state is InvitationState.redirected:
-        raise Conflict(say("You have named a colleague instead. Ask the association for a new invitation."))
+        raise Conflict(msg("You have named a colleague instead. Ask the association for a new invitation."))
     if row.state is not InvitationState.pending:
-        raise Conflict(say("This invitation was declined or withdrawn. Ask the association for a new one."))
+        raise Conflict(msg("This invitation was declined or withdrawn. Ask the association for a new one."))
     if act.at >= row.expires_at:
-        raise Conflict(say("This invitation has expired. Ask the association to send it again."))
+        raise Conflict(msg("This invitation has expired. Ask the association to send it again."))
     if row.member_id is not None:
         refuse_left(db.lock(session, Member, row.member_id))
     return row
 
 
 def accept_invitation(
-    session: Session, act: Act, *, token: str, name: str = "", password: str | None = None
+    session: Session, act: Actor, *, token: str, name: str = "", password: str | None = None
 ) -> Accepted:
     """Take the offered seat; once. A stranger gives name and password and is signed in by this.
 
@@ -372,19 +407,19 @@ def accept_invitation(
     person = identity.find_person(session, row.email)
     if act.person_id is not None and (person is None or person.id != act.person_id):
         raise Conflict(
-            say(
+            msg(
                 "You are signed in as somebody else than the invited person. "
                 "Sign out, then open the link again."
             )
         )
     if person is not None and act.person_id is None:
-        raise Conflict(say("You have an account with this address. Sign in, then open the link again."))
+        raise Conflict(msg("You have an account with this address. Sign in, then open the link again."))
     entered = None
     if person is None:
         if problem := name_problem(name or row.name):
-            raise Invalid([Problem("name", problem)])
+            raise ValidationError([FieldError("name", problem)])
         if password is None:
-            raise Invalid([Problem("password", say("Choose a password."))])
+            raise ValidationError([FieldError("password", msg("Choose a password."))])
         person = identity.create_person(
             session,
             act,
@@ -401,58 +436,73 @@ def accept_invitation(
     return Accepted(person.id, seat.id, row.member_id, entered)
 
 
-def take_seat(session: Session, act: Act, row: Invitation) -> SeatView:
+def take_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
     """Give the act's person the offered seat, which has been found to be theirs (for this room)."""
     assert act.person_id is not None
-    row.state = move(INVITATION_MOVES, row.state, InvitationState.accepted, called(row))
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.accepted, called(row))
     row.answered_at = act.at
     seat = make_seat(
-        session, act, person_id=act.person_id, member_id=row.member_id,
-        roles=[Role(role) for role in row.roles], title=row.title, authority=row.authority,
-        verified=row.by_staff, verified_by=row.invited_by, verified_name=row.name or None,
+        session,
+        act,
+        person_id=act.person_id,
+        member_id=row.member_id,
+        roles=[Role(role) for role in row.roles],
+        title=row.title,
+        authority=row.authority,
+        verified=row.by_staff,
+        verified_by=row.invited_by,
+        verified_name=row.name or None,
         # Who took a seat over, or was named by a colleague, has an authority once one is claimed.
         claim=row.instead_of is None and (row.by_staff or bool(row.authority)),
-    )  # fmt: skip
+    )
     if row.instead_of is not None and row.instead_of != seat.id:
         end_handed_over(session, act, row.instead_of)
     log.append(session, act, "members:invitation:accepted", row.id, {"seat": seat.id})
     return seat
 
 
-def decline_invitation(session: Session, act: Act, *, token: str, reason: str) -> None:
+def decline_invitation(session: Session, act: Actor, *, token: str, reason: str) -> None:
     """Turn the offer down, with the reason in one's own words. `redirect_invitation` names a colleague."""
     row = answerable_link(session, act, token)
     if len(reason) > 2_000:
-        raise Invalid([Problem("reason", say("At most %(n)s characters.", n=2_000))])
-    row.state = move(INVITATION_MOVES, row.state, InvitationState.declined, called(row))
+        raise ValidationError([FieldError("reason", msg("At most %(n)s characters.", n=2_000))])
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.declined, called(row))
     row.answered_at, row.reason = act.at, reason.strip() or None
     session.flush()
     log.append(session, act, "members:invitation:declined", row.id, {})
 
 
-def create_first_administrator(session: Session, act: Act, *, email: str, name: str) -> str:
+def create_first_administrator(session: Session, act: Actor, *, email: str, name: str) -> str:
     """Invite the first administrator; the token of the link, which the command line prints.
 
     Only while the association has no administrator, and only from the command line: there is nobody
     yet who could send the mail's sender an answer, so the link is shown and not mailed.
     """
-    require(act, Permission.association_edit)
+    require_permission(act, Permission.association_edit)
     if Role.system not in act.roles:
         raise NotFound
     seats = session.scalars(sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)))
     if any(Role.administrator.value in seat.roles for seat in seats):
-        raise Conflict(say("There is an administrator already; administrators invite further staff."))
+        raise Conflict(msg("There is an administrator already; administrators invite further staff."))
     if problem := address_problem(email):
-        raise Invalid([Problem("email", problem)])
+        raise ValidationError([FieldError("email", problem)])
     pending = sa.select(Invitation).where(
         Invitation.member_id.is_(None),
         Invitation.email_key == address_key(email),
         Invitation.state == InvitationState.pending,
     )
     for old in session.scalars(pending):
-        old.state = move(INVITATION_MOVES, old.state, InvitationState.revoked, called(old))
+        old.state = transition(INVITATION_MOVES, old.state, InvitationState.revoked, called(old))
     _, token = _add(
-        session, act, email=email, name=name, roles=[Role.administrator, Role.case_manager], member_id=None,
-        language=act.language, title={}, authority="", by_staff=True,
-    )  # fmt: skip
+        session,
+        act,
+        email=email,
+        name=name,
+        roles=[Role.administrator, Role.case_manager],
+        member_id=None,
+        language=act.language,
+        title={},
+        authority="",
+        by_staff=True,
+    )
     return token

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
-from portal.core.errors import Refused
+from portal.core.actor import Actor
+from portal.core.errors import PortalError
 from portal.identity import service as identity
 from portal.members.invitations.service import answerable, take_seat
 from portal.members.seats.service import seats_of
@@ -20,14 +20,14 @@ class Doors:
         """The person's live seats: their ids by member (None: the association)."""
         return {seat.member_id: seat.id for seat in seats_of(session, person_id)}
 
-    def invited(self, session: Session, act: Act, token_hash: str) -> identity.Invited | None:
+    def invited(self, session: Session, act: Actor, token_hash: str) -> identity.Invited | None:
         """The invitation of this link, if it can be accepted now."""
         try:
             row = answerable(session, act, token_hash)
-        except Refused:
+        except PortalError:
             return None
         return identity.Invited(row.member_id, row.email, row.name)
 
-    def accept(self, session: Session, act: Act, token_hash: str) -> str:
+    def accept(self, session: Session, act: Actor, token_hash: str) -> str:
         """Accept it for the act's person; the id of the seat."""
         return take_seat(session, act, answerable(session, act, token_hash)).id

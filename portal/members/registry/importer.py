@@ -12,10 +12,10 @@ from dataclasses import dataclass
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.errors import Invalid, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.members.dto import MemberView
 from portal.members.registry import service as registry
@@ -54,7 +54,7 @@ class ImportPlan:
 
     lines: tuple[ImportLine, ...]
     absent: tuple[MemberView, ...]
-    problems: tuple[Problem, ...]
+    problems: tuple[FieldError, ...]
     ignored: tuple[str, ...]
 
     @property
@@ -65,9 +65,9 @@ class ImportPlan:
         )
 
 
-def plan_import(session: Session, act: Act, *, data: bytes) -> ImportPlan:
+def plan_import(session: Session, act: Actor, *, data: bytes) -> ImportPlan:
     """Compare a file (see `tables.read_members_csv`) with the registry; nothing is changed."""
-    require(act, Permission.member_import)
+    require_permission(act, Permission.member_import)
     read = spreadsheet.read_members_csv(data)
     there = registry.list_members(session, act, with_left=True)
     known = {key: one for one in sorted(there, key=lambda one: one.left_at is None) for key in _keys(one)}
@@ -80,18 +80,20 @@ def plan_import(session: Session, act: Act, *, data: bytes) -> ImportPlan:
 
 
 def import_members(
-    session: Session, act: Act, *, data: bytes, shown: str | None = None
+    session: Session, act: Actor, *, data: bytes, shown: str | None = None
 ) -> tuple[MemberView, ...]:
     """Enter and change all that a file says, or nothing; the members that were entered or changed.
 
-    *shown* is the digest of the plan that was looked at; without one, members are only added. Raises `Stale`
-    where the plan is another, `Invalid` with the line and column of every problem.
+    *shown* is the digest of the plan that was looked at; without one, members are only added. Raises `StaleDataError`
+    where the plan is another, `ValidationError` with the line and column of every problem.
     """
     plan = plan_import(session, act, data=data)
     if plan.problems:
-        raise Invalid(plan.problems)
+        raise ValidationError(plan.problems)
     if (shown or any(one.changes for one in plan.lines)) and shown != plan.digest:
-        raise Stale(say("The registry is not what this table was compared with. Compare them again."))
+        raise StaleDataError(
+            msg("The registry is not what this table was compared with. Compare them again.")
+        )
     return tuple(
         registry.edit_member(session, act, member_id=one.member.id, row=one.row, shown=one.member.digest)
         if one.member
@@ -126,22 +128,22 @@ def _line(number: int, row: spreadsheet.MemberRow, columns: tuple[str, ...], kno
     return ImportLine(number, spreadsheet.member_row(after, weight=int(after["weight"])), member, changes)
 
 
-def _problems(lines: tuple[ImportLine, ...], known: _Known) -> Iterator[Problem]:
+def _problems(lines: tuple[ImportLine, ...], known: _Known) -> Iterator[FieldError]:
     """What is wrong only beside the registry."""
     first: dict[str, int] = {}
     for one in lines:
         if one.member and first.setdefault(one.member.id, one.line) != one.line:
-            yield Problem(
+            yield FieldError(
                 f"line {one.line}",
-                say("This is the same member as in line %(line)s.", line=first[one.member.id]),
+                msg("This is the same member as in line %(line)s.", line=first[one.member.id]),
             )
         if not one.changes:
             continue
         for problem in spreadsheet.problems_of(one.row):
-            yield Problem(f"line {one.line}, column {problem.where}", problem.sentence)
+            yield FieldError(f"line {one.line}, column {problem.where}", problem.sentence)
         for column, value in _numbers(one.row):
             if known.get((column, value), one.member) != one.member:
-                yield Problem(
+                yield FieldError(
                     f"line {one.line}, column {column}",
-                    say("“%(value)s” belongs to another member.", value=value),
+                    msg("“%(value)s” belongs to another member.", value=value),
                 )

@@ -12,9 +12,9 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core import normalization
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, NotFound, Stale
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
@@ -29,11 +29,11 @@ def association(session: Session) -> AssociationView:
     """The association of this installation. Raises `NotFound` before it was entered."""
     found = find_association(session, None)
     if found is None:
-        raise NotFound(say("The association’s name and address have not been entered yet."))
+        raise NotFound(msg("The association’s name and address have not been entered yet."))
     return found
 
 
-def find_association(session: Session, _act: Act | None) -> AssociationView | None:
+def find_association(session: Session, _act: Actor | None) -> AssociationView | None:
     """The association, or None before it was entered (for the frame around pages)."""
     row = db.row(session, Association, 1)
     if row is None:
@@ -45,7 +45,7 @@ def find_association(session: Session, _act: Act | None) -> AssociationView | No
 
 def set_association(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     names: Mapping[str, str],
     code: str,
@@ -57,17 +57,17 @@ def set_association(
     choices: Mapping[str, Any] | None = None,
     shown: str | None = None,
 ) -> AssociationView:
-    """Enter or change the association. *shown* is the digest of the form's values: `Stale` if they moved.
+    """Enter or change the association. *shown* is the digest of the form's values: `StaleDataError` if they moved.
 
     *settings* replaces all further settings (None: they stay); *choices* then changes single ones.
     """
-    require(act, Permission.association_edit)
+    require_permission(act, Permission.association_edit)
     problems = spreadsheet.association_problems(names, code, contact, order_rule)
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     row = session.get(Association, 1, with_for_update=True)
     if shown and row is not None and association(session).digest != shown:
-        raise Stale(say("Somebody changed the association meanwhile. Read again what it is now."))
+        raise StaleDataError(msg("Somebody changed the association meanwhile. Read again what it is now."))
     values: dict[str, Any] = {
         "names": _filled(names),
         "code": code,
@@ -91,13 +91,21 @@ def set_association(
     return view
 
 
-def choose(session: Session, act: Act, *, choices: Mapping[str, Any], shown: str) -> AssociationView:
+def choose(session: Session, act: Actor, *, choices: Mapping[str, Any], shown: str) -> AssociationView:
     """Change only single further settings of the association. *shown* as in `set_association`."""
     now = association(session)
     return set_association(
-        session, act, names=now.names, code=now.code, address=now.address, contact=now.contact,
-        language=now.language, order_rule=now.order_rule, choices=choices, shown=shown,
-    )  # fmt: skip
+        session,
+        act,
+        names=now.names,
+        code=now.code,
+        address=now.address,
+        contact=now.contact,
+        language=now.language,
+        order_rule=now.order_rule,
+        choices=choices,
+        shown=shown,
+    )
 
 
 # --- members --------------------------------------------------------------------------------------
@@ -110,9 +118,19 @@ def _filled(texts: Mapping[str, str]) -> dict[str, str]:
 def member_view(row: Member) -> MemberView:
     """The frozen value of a row (for this room)."""
     return MemberView(
-        row.id, row.kind.value, row.slug, row.names, row.reading, row.category, row.country, row.weight,
-        row.corporate_number, row.lei, row.contact_email, row.left_at,
-    )  # fmt: skip
+        row.id,
+        row.kind.value,
+        row.slug,
+        row.names,
+        row.reading,
+        row.category,
+        row.country,
+        row.weight,
+        row.corporate_number,
+        row.lei,
+        row.contact_email,
+        row.left_at,
+    )
 
 
 def search_key_of(row: spreadsheet.MemberRow | Member) -> str:
@@ -124,16 +142,23 @@ def search_key_of(row: spreadsheet.MemberRow | Member) -> str:
 
 def _values(row: spreadsheet.MemberRow) -> dict[str, Any]:
     return {
-        "kind": MemberKind(row.kind), "slug": row.slug, "names": dict(row.names), "reading": row.reading,
-        "category": row.category, "country": row.country, "weight": row.weight,
-        "corporate_number": row.corporate_number, "lei": row.lei, "contact_email": row.contact_email,
+        "kind": MemberKind(row.kind),
+        "slug": row.slug,
+        "names": dict(row.names),
+        "reading": row.reading,
+        "category": row.category,
+        "country": row.country,
+        "weight": row.weight,
+        "corporate_number": row.corporate_number,
+        "lei": row.lei,
+        "contact_email": row.contact_email,
         "search_key": search_key_of(row),
-    }  # fmt: skip
+    }
 
 
-def create_member(session: Session, act: Act, *, row: spreadsheet.MemberRow) -> MemberView:
-    """Enter a member. Raises `Invalid`, and `Conflict` where a member has that code or identifier."""
-    require(act, Permission.member_edit)
+def create_member(session: Session, act: Actor, *, row: spreadsheet.MemberRow) -> MemberView:
+    """Enter a member. Raises `ValidationError`, and `Conflict` where a member has that code or identifier."""
+    require_permission(act, Permission.member_edit)
     _refuse_bad(row)
     _refuse_duplicate(session, row, None)
     member = Member(id=new_id(), created_at=act.at, **_values(row))
@@ -144,14 +169,14 @@ def create_member(session: Session, act: Act, *, row: spreadsheet.MemberRow) -> 
 
 
 def edit_member(
-    session: Session, act: Act, *, member_id: str, row: spreadsheet.MemberRow, shown: str
+    session: Session, act: Actor, *, member_id: str, row: spreadsheet.MemberRow, shown: str
 ) -> MemberView:
     """Change a member; *shown* is the digest of what the form showed. What was signed keeps its names."""
-    require(act, Permission.member_edit)
+    require_permission(act, Permission.member_edit)
     _refuse_bad(row)
     member = db.lock(session, Member, member_id)
     if member_view(member).digest != shown:
-        raise Stale(say("Somebody changed this member meanwhile. Read again what it is now."))
+        raise StaleDataError(msg("Somebody changed this member meanwhile. Read again what it is now."))
     _refuse_duplicate(session, row, member_id)
     for name, value in _values(row).items():
         setattr(member, name, value)
@@ -169,29 +194,29 @@ def _in_full(name: str) -> str:
 class Duplicate(Conflict):
     """Another member has that code or identifier: *member_id*."""
 
-    def __init__(self, sentence: Sentence, member_id: str) -> None:
+    def __init__(self, sentence: LazyMessage, member_id: str) -> None:
         super().__init__(sentence)
         self.member_id = member_id
 
 
 def same_name(
-    session: Session, act: Act, *, names: Iterable[str], besides: str | None = None
+    session: Session, act: Actor, *, names: Iterable[str], besides: str | None = None
 ) -> tuple[MemberView, ...]:
     """The members whose name is one of *names* but for width, case, punctuation and ㈱.
 
     Two companies may well have one name; so whoever enters one is told, and decides. *besides*: not this one.
     """
-    require(act, Permission.member_read)
+    require_permission(act, Permission.member_read)
     known = _by_name(session)
     found = {row.id: row for name in names for row in known.get(normalization.letters(_in_full(name)), ())}
     return tuple(member_view(row) for row in found.values() if row.id != besides)
 
 
 def taken_names(
-    session: Session, act: Act, *, rows: Sequence[spreadsheet.MemberRow]
+    session: Session, act: Actor, *, rows: Sequence[spreadsheet.MemberRow]
 ) -> Mapping[int, MemberView]:
     """Of *rows* to be imported, by place: a member of the same name that has another code, or none."""
-    require(act, Permission.member_import)
+    require_permission(act, Permission.member_import)
     known = _by_name(session)
     return {
         place: member_view(row)
@@ -214,7 +239,7 @@ def _by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
 def _refuse_bad(row: spreadsheet.MemberRow) -> None:
     problems = spreadsheet.problems_of(row)
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
 
 
 def _refuse_duplicate(session: Session, row: spreadsheet.MemberRow, own: str | None) -> None:
@@ -229,7 +254,7 @@ def _refuse_duplicate(session: Session, row: spreadsheet.MemberRow, own: str | N
         if other is not None and other.id != own:
             name = original_language(other.names, other.country)
             raise Duplicate(
-                say(
+                msg(
                     "“%(value)s” already belongs to %(name)s. Edit that member instead of entering it twice.",
                     value=value,
                     name=other.names.get(name, ""),
@@ -238,7 +263,7 @@ def _refuse_duplicate(session: Session, row: spreadsheet.MemberRow, own: str | N
             )
 
 
-def get_member(session: Session, act: Act, *, member_id: str) -> MemberView:
+def get_member(session: Session, act: Actor, *, member_id: str) -> MemberView:
     """A member: any for staff, its own for a member's seat; `NotFound` else."""
     if not act.is_staff and act.member_id != member_id:
         raise NotFound
@@ -247,7 +272,7 @@ def get_member(session: Session, act: Act, *, member_id: str) -> MemberView:
 
 def list_members(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     search: str = "",
     category: str = "",
@@ -255,8 +280,10 @@ def list_members(
     order: OrderRule | None = None,
 ) -> tuple[MemberView, ...]:
     """The registry in an *order*, else by reading; *search* finds parts of names, readings and codes."""
-    require(act, Permission.member_read)
-    ask = _listed if search else db.once(_listed)  # no copy of the registry is kept for each word typed
+    require_permission(act, Permission.member_read)
+    ask = (
+        _listed if search else db.cached_query(_listed)
+    )  # no copy of the registry is kept for each word typed
     return ask(session, search, category, order, with_left=with_left)
 
 
@@ -275,15 +302,15 @@ def _listed(
     return found if order is None else ordered(found, order)
 
 
-def categories(session: Session, act: Act) -> tuple[str, ...]:
+def categories(session: Session, act: Actor) -> tuple[str, ...]:
     """The categories in use, sorted."""
-    require(act, Permission.member_read)
+    require_permission(act, Permission.member_read)
     return tuple(sorted({row.category for row in _in_use(session)}))
 
 
-def countries(session: Session, act: Act) -> tuple[str, ...]:
+def countries(session: Session, act: Actor) -> tuple[str, ...]:
     """The countries that members are in, sorted."""
-    require(act, Permission.member_read)
+    require_permission(act, Permission.member_read)
     return tuple(sorted({row.country for row in _in_use(session)}))
 
 
@@ -354,8 +381,14 @@ def roll_members(session: Session, member_ids: Iterable[str]) -> tuple[RollMembe
         raise NotFound
     return tuple(
         RollMember(
-            view.id, view.names, original_language(view.names, view.country), view.reading, view.category,
-            view.country, view.weight, view.kind,
+            view.id,
+            view.names,
+            original_language(view.names, view.country),
+            view.reading,
+            view.category,
+            view.country,
+            view.weight,
+            view.kind,
         )
         for view in (found[member_id] for member_id in ids)
-    )  # fmt: skip
+    )

@@ -19,8 +19,8 @@ from babel import Locale
 from stdnum import lei as lei_number
 from stdnum.jp import cn as corporate
 
-from portal.core.errors import Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import katakana
 from portal.identity.people.email_addresses import address_problem
 from portal.lib.pdf.text.font_fallback import unprintable
@@ -77,7 +77,7 @@ class MembersRead:
 
     rows: tuple[MemberRow, ...] = ()
     lines: tuple[int, ...] = ()
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     ignored: tuple[str, ...] = field(default=())
     columns: tuple[str, ...] = ()
     """Those of `COLUMNS` that the file has."""
@@ -106,14 +106,14 @@ def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
     )
 
 
-def problems_of(row: MemberRow) -> tuple[Problem, ...]:
+def problems_of(row: MemberRow) -> tuple[FieldError, ...]:
     """Everything wrong with a row; ``where`` is the column's name."""
-    return tuple(Problem(where, sentence) for where, sentence in _problems(row))
+    return tuple(FieldError(where, sentence) for where, sentence in _problems(row))
 
 
-def _problems(row: MemberRow) -> Iterator[tuple[str, Sentence]]:
+def _problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     if not row.names:
-        yield "name_en", say("Give the legal name, in Latin letters, in Japanese script, or in both.")
+        yield "name_en", msg("Give the legal name, in Latin letters, in Japanese script, or in both.")
     for where, text in (
         ("name_en", row.names.get("en", "")),
         ("name_ja", row.names.get("ja", "")),
@@ -121,40 +121,40 @@ def _problems(row: MemberRow) -> Iterator[tuple[str, Sentence]]:
         ("category", row.category),
     ):
         if len(text) > (most := 64 if where == "category" else _LONGEST):  # as its column holds
-            yield where, say("At most %(n)s characters.", n=most)
+            yield where, msg("At most %(n)s characters.", n=most)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in text):
             # Direction marks could make a printed name read as another one.
-            yield where, say("There are invisible control characters in this text; type it again.")
+            yield where, msg("There are invisible control characters in this text; type it again.")
         elif where in {"name_en", "name_ja"} and not text.isascii() and (code := unprintable(text)):
             yield (
                 where,
-                say("No typeface of the letter has the character %(code)s; write it another way.", code=code),
+                msg("No typeface of the letter has the character %(code)s; write it another way.", code=code),
             )
     if row.names.get("ja") and not row.reading and row.country == "JP":
-        yield "name_kana", say("Give the reading in katakana; the Japanese order of names rests on it.")
+        yield "name_kana", msg("Give the reading in katakana; the Japanese order of names rests on it.")
     if any("CJK" in unicodedata.name(c, "") for c in row.reading):
-        yield "name_kana", say("A reading is written in katakana, without kanji.")
+        yield "name_kana", msg("A reading is written in katakana, without kanji.")
     yield from _further_problems(row)
 
 
-def _further_problems(row: MemberRow) -> Iterator[tuple[str, Sentence]]:
+def _further_problems(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     if not row.category:
-        yield "category", say("Give a category, such as animation, games, music or publishing.")
+        yield "category", msg("Give a category, such as animation, games, music or publishing.")
     if row.country not in countries():
-        yield "country", say("“%(code)s” is not a country code like JP, US or FR.", code=row.country)
+        yield "country", msg("“%(code)s” is not a country code like JP, US or FR.", code=row.country)
     if row.kind not in {"company", "association"}:
-        yield "kind", say("A member is a company or an association.")
+        yield "kind", msg("A member is a company or an association.")
     if row.slug is not None and not re.fullmatch(r"[\w.-]{1,64}", row.slug):
-        yield "slug", say("A code has letters, digits, hyphens and dots only.")
+        yield "slug", msg("A code has letters, digits, hyphens and dots only.")
     if not 1 <= row.weight <= 1_000_000:
-        yield "weight", say("The weight is a whole number from 1.")
+        yield "weight", msg("The weight is a whole number from 1.")
     if row.corporate_number is not None and not corporate.is_valid(row.corporate_number):
         yield (
             "corporate_number",
-            say("This is not a 法人番号: 13 digits, the first of which checks the others."),
+            msg("This is not a 法人番号: 13 digits, the first of which checks the others."),
         )
     if row.lei is not None and not lei_number.is_valid(row.lei):
-        yield "lei", say("This is not an LEI: 20 letters and digits, the last two of which check the others.")
+        yield "lei", msg("This is not an LEI: 20 letters and digits, the last two of which check the others.")
     if row.contact_email and (wrong := address_problem(row.contact_email)):
         yield "contact_email", wrong
 
@@ -168,17 +168,17 @@ def countries() -> frozenset[str]:
 
 def association_problems(
     names: Mapping[str, str], code: str, contact: str, order_rule: str
-) -> tuple[Problem, ...]:
+) -> tuple[FieldError, ...]:
     """Everything wrong with the association's own data."""
     problems = []
     if not any(name.strip() for name in names.values()):
-        problems.append(Problem("names", say("Give the association’s name.")))
+        problems.append(FieldError("names", msg("Give the association’s name.")))
     if not re.fullmatch(r"[A-Z][A-Z0-9]{1,11}", code):
-        problems.append(Problem("code", say("The code has 2 to 12 capital letters and digits, like FCA.")))
+        problems.append(FieldError("code", msg("The code has 2 to 12 capital letters and digits, like FCA.")))
     if wrong := address_problem(contact):
-        problems.append(Problem("contact", wrong))
+        problems.append(FieldError("contact", wrong))
     if order_rule not in set(OrderRule):
-        problems.append(Problem("order_rule", say("There is no such order of names.")))
+        problems.append(FieldError("order_rule", msg("There is no such order of names.")))
     return tuple(problems)
 
 
@@ -199,22 +199,22 @@ def read_members_csv(data: bytes) -> MembersRead:
     """
     if len(data) > MAX_BYTES:
         return _unreadable(
-            say("The file is larger than %(n)s MB; this is not a members table.", n=MAX_BYTES >> 20)
+            msg("The file is larger than %(n)s MB; this is not a members table.", n=MAX_BYTES >> 20)
         )
     try:
         grid = open_table(data, max_rows=MAX_ROWS).grid
     except ReadError as error:
         return _unreadable(error.sentence, error.line or 1)
     if len(grid.lines) > MAX_ROWS + 1:
-        return _unreadable(say("The file has more than %(n)s rows.", n=MAX_ROWS))
+        return _unreadable(msg("The file has more than %(n)s rows.", n=MAX_ROWS))
     rows = grid.rows(0, len(grid.lines))
     lengths = grid.lengths or [len(grid.columns)] * len(rows)
     cells = [list(row[:length]) for row, length in zip(rows, lengths, strict=True)]
     return _rows(cells[0], list(zip(grid.lines[1:], cells[1:], strict=True)))
 
 
-def _unreadable(sentence: Sentence, line: int = 1) -> MembersRead:
-    return MembersRead(problems=(Problem(f"line {line}", sentence),))
+def _unreadable(sentence: LazyMessage, line: int = 1) -> MembersRead:
+    return MembersRead(problems=(FieldError(f"line {line}", sentence),))
 
 
 def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
@@ -225,17 +225,19 @@ def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
         name = min(twice)
         both = ", ".join(cell for cell, column in zip(header, columns, strict=True) if column == name)
         return _unreadable(
-            say("Two columns mean the same: %(columns)s. Leave one of them out.", columns=both)
+            msg("Two columns mean the same: %(columns)s. Leave one of them out.", columns=both)
         )
     if "name_en" not in columns and "name_ja" not in columns:
         return _unreadable(
-            say("No column of names was found. The first line must name the columns, like %(columns)s.",
-                columns="slug,name_en,name_ja,name_kana,category,country,contact_email")
-        )  # fmt: skip
+            msg(
+                "No column of names was found. The first line must name the columns, like %(columns)s.",
+                columns="slug,name_en,name_ja,name_kana,category,country,contact_email",
+            )
+        )
     heading = {column: cell.strip() for column, cell in zip(columns, header, strict=True) if column}
     rows: list[MemberRow] = []
     numbers: list[int] = []
-    problems: list[Problem] = []
+    problems: list[FieldError] = []
     seen: dict[tuple[str, str], int] = {}
     for line, cells in lines:
         row, found = _row(heading, columns, line, cells)
@@ -249,27 +251,28 @@ def _rows(header: list[str], lines: list[tuple[int, list[str]]]) -> MembersRead:
 
 def _row(
     heading: Mapping[str, str], columns: list[str | None], line: int, cells: list[str]
-) -> tuple[MemberRow | None, list[Problem]]:
+) -> tuple[MemberRow | None, list[FieldError]]:
     if len(cells) > len(columns) and any(cell.strip() for cell in cells[len(columns) :]):
-        sentence = say(
+        sentence = msg(
             "This line has %(cells)s cells, the first line has %(columns)s. "
             "Is a comma in a name not in quotation marks?",
-            cells=len(cells), columns=len(columns),
-        )  # fmt: skip
-        return None, [Problem(f"line {line}, column {len(columns) + 1}", sentence)]
+            cells=len(cells),
+            columns=len(columns),
+        )
+        return None, [FieldError(f"line {line}, column {len(columns) + 1}", sentence)]
     values = {column: cell for column, cell in zip(columns, cells, strict=False) if column}
     weight = unicodedata.normalize("NFKC", values.get("weight", "")).strip() or "1"
     whole = int(weight) if re.fullmatch(r"[0-9]{1,7}", weight) else 0
     row = member_row(values, weight=whole)
     return row, [
-        Problem(f"line {line}, column {heading.get(str(problem.where), problem.where)}", problem.sentence)
+        FieldError(f"line {line}, column {heading.get(str(problem.where), problem.where)}", problem.sentence)
         for problem in problems_of(row)
     ]
 
 
 def _duplicates(
     row: MemberRow, line: int, seen: dict[tuple[str, str], int], heading: Mapping[str, str]
-) -> list[Problem]:
+) -> list[FieldError]:
     problems = []
     name = " / ".join(unicodedata.normalize("NFKC", name).casefold() for _, name in sorted(row.names.items()))
     for column, value in (
@@ -282,8 +285,8 @@ def _duplicates(
             continue
         first = seen.setdefault((column, value), line)
         if first != line:
-            sentence = say("“%(value)s” stands in line %(line)s already.", value=value, line=first)
-            problems.append(Problem(f"line {line}, column {heading.get(column, column)}", sentence))
+            sentence = msg("“%(value)s” stands in line %(line)s already.", value=value, line=first)
+            problems.append(FieldError(f"line {line}, column {heading.get(column, column)}", sentence))
     return problems
 
 
@@ -318,11 +321,18 @@ class Listed(Protocol):
 def cells_of(one: Listed) -> dict[str, str]:
     """A member's texts by the names of `COLUMNS`."""
     return {
-        "slug": one.slug or "", "name_en": one.names.get("en", ""), "name_ja": one.names.get("ja", ""),
-        "name_kana": one.reading, "category": one.category, "country": one.country,
-        "contact_email": one.contact_email, "weight": str(one.weight),
-        "corporate_number": one.corporate_number or "", "lei": one.lei or "", "kind": one.kind,
-    }  # fmt: skip
+        "slug": one.slug or "",
+        "name_en": one.names.get("en", ""),
+        "name_ja": one.names.get("ja", ""),
+        "name_kana": one.reading,
+        "category": one.category,
+        "country": one.country,
+        "contact_email": one.contact_email,
+        "weight": str(one.weight),
+        "corporate_number": one.corporate_number or "",
+        "lei": one.lei or "",
+        "kind": one.kind,
+    }
 
 
 def guarded(cell: str) -> str:

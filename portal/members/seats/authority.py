@@ -15,10 +15,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import STAFF_ROLES, Permission, Role
 from portal.identity import service as identity
@@ -39,8 +39,8 @@ from portal.members.seats import authority_emails as mail
 from portal.members.seats import authority_store
 from portal.members.seats.service import managed, require_administrator, require_seats, seat, seat_views
 
-NEEDED: Final = say("Say why, in a few words.")
-OWN: Final = say(
+NEEDED: Final = msg("Say why, in a few words.")
+OWN: Final = msg(
     "Nobody claims or verifies their own authority. Ask somebody else of your company, or the association."
 )
 
@@ -67,15 +67,15 @@ class Upload:
 
 
 def claim_authority(
-    session: Session, act: Act, *, seat_id: str, basis: Basis, uploads: Sequence[Upload], files: Files
+    session: Session, act: Actor, *, seat_id: str, basis: Basis, uploads: Sequence[Upload], files: Files
 ) -> ClaimView:
     """Claim that somebody else may commit the member (or countersign): the role waits for staff to verify.
 
     By a manager of the member, or by staff; of the association's own seats by an administrator. A claim that
     waited is replaced; a verified one stays in effect until the new one is verified. Raises `Forbidden` for
-    one's own seat, `Invalid` for a basis or files that will not do.
+    one's own seat, `ValidationError` for a basis or files that will not do.
     """
-    row = managed(session, act, Permission.authority_claim, seat_id, about_of(seat_id))
+    row = managed(session, act, Permission.authority_claim, seat_id, step_up_binding(seat_id))
     view = seat(session, seat_id)
     _require_another(act, view)
     problems = [
@@ -83,7 +83,7 @@ def claim_authority(
         *upload_problems(uploads),
     ]
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     role = Role.officer if row.member_id is None else Role.signatory
     row.roles = sorted({*row.roles, role.value})
     session.flush()
@@ -93,7 +93,7 @@ def claim_authority(
     return claim_view(session, claim)
 
 
-def _require_another(act: Act, concerned: SeatView) -> None:
+def _require_another(act: Actor, concerned: SeatView) -> None:
     """Not oneself: neither as the same person, nor by a second account that bears the same name."""
     if Role.system in act.roles:
         return
@@ -101,15 +101,15 @@ def _require_another(act: Act, concerned: SeatView) -> None:
         raise Forbidden(OWN)
 
 
-def upload_problems(uploads: Sequence[Upload], there: int = 0) -> list[Problem]:
+def upload_problems(uploads: Sequence[Upload], there: int = 0) -> list[FieldError]:
     """What is wrong with files of evidence; *there* are of the claim already."""
     if len(uploads) + there > MAX_FILES:
-        return [Problem("files", say("At most %(n)s files.", n=MAX_FILES))]
+        return [FieldError("files", msg("At most %(n)s files.", n=MAX_FILES))]
     found = (file_problem(one.name, one.data) for one in uploads)
-    return [Problem("files", sentence) for sentence in found if sentence is not None]
+    return [FieldError("files", sentence) for sentence in found if sentence is not None]
 
 
-def _keep(session: Session, act: Act, claim: Authority, uploads: Iterable[Upload], files: Files) -> None:
+def _keep(session: Session, act: Actor, claim: Authority, uploads: Iterable[Upload], files: Files) -> None:
     """Rows of the files; the bytes are in the store before a row names them. The same file counts once."""
     known = set(
         session.scalars(sa.select(AuthorityFile.sha256).where(AuthorityFile.authority_id == claim.id))
@@ -122,31 +122,37 @@ def _keep(session: Session, act: Act, claim: Authority, uploads: Iterable[Upload
         known.add(files.put(one.data))
         session.add(
             AuthorityFile(
-                id=new_id(), authority_id=claim.id, sha256=digest, name=kept_name(one.name, kind),
-                media_type=kind, size=len(one.data), added_by=act.person_id, added_at=act.at,
+                id=new_id(),
+                authority_id=claim.id,
+                sha256=digest,
+                name=kept_name(one.name, kind),
+                media_type=kind,
+                size=len(one.data),
+                added_by=act.person_id,
+                added_at=act.at,
             )
-        )  # fmt: skip
+        )
         log.append(session, act, "members:authority:evidenced", claim.id, {"file": digest})
     session.flush()
 
 
 def add_evidence(
-    session: Session, act: Act, *, claim_id: str, answer: str, uploads: Sequence[Upload], files: Files
+    session: Session, act: Actor, *, claim_id: str, answer: str, uploads: Sequence[Upload], files: Files
 ) -> ClaimView:
     """More files for a claim that waits, or an answer to what staff asked; by whoever may claim."""
     claim, row = _locked(session, act, Permission.authority_claim, claim_id)
     require_administrator(act, row.member_id)
     _require_another(act, seat(session, row.id))
     if claim.state is not AuthorityState.claimed:
-        raise Conflict(say("This claim has been decided; make a new one."))
+        raise Conflict(msg("This claim has been decided; make a new one."))
     there = len(_files_of(session, claim.id))
     problems = upload_problems(uploads, there)
     if not uploads and not answer.strip():
-        problems.append(Problem("answer", say("Write an answer, or add a file.")))
+        problems.append(FieldError("answer", msg("Write an answer, or add a file.")))
     if len(answer) > MAX_REASON:
-        problems.append(Problem("answer", say("At most %(n)s characters.", n=MAX_REASON)))
+        problems.append(FieldError("answer", msg("At most %(n)s characters.", n=MAX_REASON)))
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     _keep(session, act, claim, uploads, files)
     if answer.strip():
         claim.answer, claim.answered_at = answer.strip(), act.at
@@ -159,22 +165,22 @@ def add_evidence(
 # --- deciding ---------------------------------------------------------------------------------------
 
 
-def verify_authority(session: Session, act: Act, *, claim_id: str, shown: str) -> ClaimView:
+def verify_authority(session: Session, act: Actor, *, claim_id: str, shown: str) -> ClaimView:
     """Staff has checked the claim: the role is in effect from now on, for the name the person bears.
 
-    *shown* is the digest (`ClaimView.digest`) of what was on the screen: `Stale` where the name, a file, an
+    *shown* is the digest (`ClaimView.digest`) of what was on the screen: `StaleDataError` where the name, a file, an
     answer or the state is another now. `Forbidden` for whoever claimed, and for the person concerned.
     """
     claim, row, view = _to_decide(session, act, claim_id, shown)
     if row.ended_at is not None:
-        raise Conflict(say("This seat has ended."))
+        raise Conflict(msg("This seat has ended."))
     authority_store.verify(session, act, row, claim, by=act.person_id, name=view.seat.person_name)
     decided = claim_view(session, claim)
     mail.to_people(session, act, what="verified", claim=decided)
     return decided
 
 
-def refuse_authority(session: Session, act: Act, *, claim_id: str, shown: str, reason: str) -> ClaimView:
+def refuse_authority(session: Session, act: Actor, *, claim_id: str, shown: str, reason: str) -> ClaimView:
     """Staff does not accept the claim, and says why. A verified authority of the seat stays as it is."""
     claim, _row, _view = _to_decide(session, act, claim_id, shown)
     authority_store.end(session, act, claim, AuthorityState.refused, _reason(reason))
@@ -183,11 +189,11 @@ def refuse_authority(session: Session, act: Act, *, claim_id: str, shown: str, r
     return decided
 
 
-def ask_about_authority(session: Session, act: Act, *, claim_id: str, question: str) -> ClaimView:
+def ask_about_authority(session: Session, act: Actor, *, claim_id: str, question: str) -> ClaimView:
     """Staff asks the member before it decides; the claim goes on waiting."""
     claim, _row = _locked(session, act, Permission.authority_verify, claim_id, to_look=True)
     if claim.state is not AuthorityState.claimed:
-        raise Conflict(say("This claim has been decided; make a new one."))
+        raise Conflict(msg("This claim has been decided; make a new one."))
     claim.question, claim.asked_at = _reason(question, "question"), act.at
     claim.answer, claim.answered_at = None, None
     session.flush()
@@ -197,7 +203,7 @@ def ask_about_authority(session: Session, act: Act, *, claim_id: str, question: 
     return view
 
 
-def withdraw_authority(session: Session, act: Act, *, claim_id: str, reason: str) -> ClaimView:
+def withdraw_authority(session: Session, act: Actor, *, claim_id: str, reason: str) -> ClaimView:
     """Take a claim, or a verified authority, back; by a manager of the member or by staff.
 
     From a verified one nothing can be signed any more, and whoever is signed in there is signed out.
@@ -215,31 +221,33 @@ def withdraw_authority(session: Session, act: Act, *, claim_id: str, reason: str
     return view
 
 
-def _to_decide(session: Session, act: Act, claim_id: str, shown: str) -> tuple[Authority, Seat, ClaimView]:
+def _to_decide(session: Session, act: Actor, claim_id: str, shown: str) -> tuple[Authority, Seat, ClaimView]:
     claim, row = _locked(session, act, Permission.authority_verify, claim_id, shown)
     view = claim_view(session, claim)
     _require_another(act, view.seat)
     if claim.claimed_by is not None and claim.claimed_by == act.person_id:
-        raise Forbidden(say("Whoever claims an authority does not verify it. Ask a colleague."))
+        raise Forbidden(msg("Whoever claims an authority does not verify it. Ask a colleague."))
     if same_name(view.claimed_by_name, view.seat.person_name) and view.claimed_by is not None:
         raise Forbidden(
-            say("Whoever claims this bears the name of the person concerned. Have somebody else claim it.")
+            msg("Whoever claims this bears the name of the person concerned. Have somebody else claim it.")
         )
     if shown != view.digest:
-        raise Stale(say("The claim is not what was on your screen. Read it again before you decide."))
+        raise StaleDataError(
+            msg("The claim is not what was on your screen. Read it again before you decide.")
+        )
     return claim, row, view
 
 
 def _reason(text: str, where: str = "reason") -> str:
     if not text.strip():
-        raise Invalid([Problem(where, NEEDED)])
+        raise ValidationError([FieldError(where, NEEDED)])
     if len(text.strip()) > MAX_REASON:
-        raise Invalid([Problem(where, say("At most %(n)s characters.", n=MAX_REASON))])
+        raise ValidationError([FieldError(where, msg("At most %(n)s characters.", n=MAX_REASON))])
     return text.strip()
 
 
 def _locked(
-    session: Session, act: Act, permission: Permission, claim_id: str, *shown: str, to_look: bool = False
+    session: Session, act: Actor, permission: Permission, claim_id: str, *shown: str, to_look: bool = False
 ) -> tuple[Authority, Seat]:
     """The claim and its seat, locked in this order everywhere: seat, claim. Access before existence.
 
@@ -252,7 +260,7 @@ def _locked(
     ).first()
     if found is None:
         raise NotFound
-    require_seats(act, permission, found.member_id, about_of(claim_id, *shown), to_look=to_look)
+    require_seats(act, permission, found.member_id, step_up_binding(claim_id, *shown), to_look=to_look)
     row = db.lock(session, Seat, found.seat_id)
     return db.lock(session, Authority, claim_id), row
 
@@ -274,13 +282,28 @@ def claim_views(session: Session, rows: Iterable[Authority]) -> tuple[ClaimView,
         evidence.setdefault(one.authority_id, []).append(_evidence(one))
     return tuple(
         ClaimView(
-            one.id, of[one.seat_id], authority_store.basis_of(one), one.state.value, one.vouched, one.claimed_by,
-            names.get(one.claimed_by or "", ""), one.claimed_at, names.get(one.verified_by or "", ""),
-            one.verified_at, one.verified_name, names.get(one.closed_by or "", ""), one.closed_at, one.reason,
-            one.question, one.asked_at, one.answer, one.answered_at, tuple(evidence.get(one.id, ())),
+            one.id,
+            of[one.seat_id],
+            authority_store.basis_of(one),
+            one.state.value,
+            one.vouched,
+            one.claimed_by,
+            names.get(one.claimed_by or "", ""),
+            one.claimed_at,
+            names.get(one.verified_by or "", ""),
+            one.verified_at,
+            one.verified_name,
+            names.get(one.closed_by or "", ""),
+            one.closed_at,
+            one.reason,
+            one.question,
+            one.asked_at,
+            one.answer,
+            one.answered_at,
+            tuple(evidence.get(one.id, ())),
         )
         for one in found
-    )  # fmt: skip
+    )
 
 
 def claim_view(session: Session, row: Authority) -> ClaimView:
@@ -297,9 +320,9 @@ def _files_of(claim_id: str) -> sa.Select[AuthorityFile]:
     return sa.select(AuthorityFile).where(AuthorityFile.authority_id == claim_id)
 
 
-def _require_reader(act: Act, row: Seat) -> None:
+def _require_reader(act: Actor, row: Seat) -> None:
     """Staff, the member's managers and the person concerned; for everybody else there is no such claim."""
-    require(act, Permission.authority_read)
+    require_permission(act, Permission.authority_read)
     if act.roles & (STAFF_ROLES | {Role.system}) and act.is_staff:
         return
     if row.person_id == act.person_id:
@@ -309,7 +332,7 @@ def _require_reader(act: Act, row: Seat) -> None:
     raise NotFound
 
 
-def get_claim(session: Session, act: Act, *, claim_id: str) -> ClaimView:
+def get_claim(session: Session, act: Actor, *, claim_id: str) -> ClaimView:
     """One claim, for staff, the member's managers and the person concerned; `NotFound` for anybody else."""
     row = session.get(Authority, claim_id)
     if row is None:
@@ -318,7 +341,7 @@ def get_claim(session: Session, act: Act, *, claim_id: str) -> ClaimView:
     return claim_view(session, row)
 
 
-def claims_of_seat(session: Session, act: Act, *, seat_id: str) -> tuple[ClaimView, ...]:
+def claims_of_seat(session: Session, act: Actor, *, seat_id: str) -> tuple[ClaimView, ...]:
     """All claims of a seat, newest first."""
     row = session.get(Seat, seat_id)
     if row is None:
@@ -328,27 +351,27 @@ def claims_of_seat(session: Session, act: Act, *, seat_id: str) -> tuple[ClaimVi
     return claim_views(session, session.scalars(query))
 
 
-def claims_after(session: Session, act: Act, *, after: str, limit: int) -> tuple[ClaimView, ...]:
+def claims_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[ClaimView, ...]:
     """For staff: at most *limit* claims of any seat whose ids follow *after*, the oldest first."""
-    require(act, Permission.member_read)
+    require_permission(act, Permission.member_read)
     query = sa.select(Authority).where(Authority.id > after).order_by(Authority.id).limit(limit)
     return claim_views(session, session.scalars(query))
 
 
-def waiting_claims(session: Session, act: Act) -> tuple[ClaimView, ...]:
+def waiting_claims(session: Session, act: Actor) -> tuple[ClaimView, ...]:
     """What staff is to verify, the oldest first."""
-    require(act, Permission.authority_verify, to_look=True)
+    require_permission(act, Permission.authority_verify, to_look=True)
     return claim_views(session, session.scalars(_waiting().order_by(Authority.id)))
 
 
-def count_waiting(session: Session, act: Act) -> int:
+def count_waiting(session: Session, act: Actor) -> int:
     """How many claims wait for this act's decision; 0 for who decides none."""
     if not act.may(Permission.authority_verify):
         return 0
     return _count_waiting(session)
 
 
-@db.once
+@db.cached_query
 def _count_waiting(session: Session) -> int:
     return session.scalar(sa.select(sa.func.count()).select_from(_waiting().subquery())) or 0
 
@@ -362,7 +385,7 @@ def _waiting() -> sa.Select[Any]:
 
 
 def read_evidence(
-    session: Session, act: Act, *, claim_id: str, file_id: str, files: Files
+    session: Session, act: Actor, *, claim_id: str, file_id: str, files: Files
 ) -> tuple[EvidenceView, bytes]:
     """A file of evidence with its bytes; `NotFound` unless it is of this claim and the act may read that."""
     get_claim(session, act, claim_id=claim_id)
@@ -375,7 +398,7 @@ def read_evidence(
 # --- acting on it -----------------------------------------------------------------------------------
 
 
-def hold_seat(session: Session, act: Act, *roles: Role) -> SeatView | None:
+def hold_seat(session: Session, act: Actor, *roles: Role) -> SeatView | None:
     """The acting person's live seat with one of *roles* in effect, locked to the transaction's end; or None.
 
     Whoever withdraws the authority, or ends the seat, waits for the lock or made this wait: an act is either

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.members.authority_rules import WARN_BEFORE
 from portal.members.dto import ClaimView, SeatView
@@ -21,12 +21,12 @@ from portal.notifications import outbox
 VERIFIERS = (Role.case_manager, Role.administrator)
 
 
-def to_verifiers(session: Session, act: Act, *, claim_id: str, seat: SeatView, about: str = "") -> None:
+def to_verifiers(session: Session, act: Actor, *, claim_id: str, seat: SeatView, about: str = "") -> None:
     """Staff who verify are told that a claim waits; *about* keeps a second message of a claim apart."""
     _send(session, act, "waiting", claim_id, seat, live_seats(session, None, *VERIFIERS), about=about)
 
 
-def to_people(session: Session, act: Act, *, what: str, claim: ClaimView, about: str = "") -> None:
+def to_people(session: Session, act: Actor, *, what: str, claim: ClaimView, about: str = "") -> None:
     """The person concerned and the member's managers are told what became of a claim."""
     to = [*_managers(session, claim.seat.member_id), claim.seat]
     if what == "asked":
@@ -41,7 +41,7 @@ def _managers(session: Session, member_id: str | None) -> tuple[SeatView, ...]:
 
 def _send(
     session: Session,
-    act: Act,
+    act: Actor,
     what: str,
     claim_id: str,
     seat: SeatView,
@@ -53,14 +53,22 @@ def _send(
     """One message to each person, once a claim and occasion (and *about*)."""
     for one in {view.person_id: view for view in to}.values():
         outbox.add(
-            session, act, key=f"members/authority:{what}:{claim_id}:{about}:{one.person_id}", to=one.email,
-            language=one.language, template="members/authority",
+            session,
+            act,
+            key=f"members/authority:{what}:{claim_id}:{about}:{one.person_id}",
+            to=one.email,
+            language=one.language,
+            template="members/authority",
             context={
-                "what": what, "claim_id": claim_id, "reader": one.person_name,
-                "member": dict(one.member_names or {}) or None, "person": seat.person_name,
-                "company": dict(seat.member_names or {}) or None, **more,
+                "what": what,
+                "claim_id": claim_id,
+                "reader": one.person_name,
+                "member": dict(one.member_names or {}) or None,
+                "person": seat.person_name,
+                "company": dict(seat.member_names or {}) or None,
+                **more,
             },
-        )  # fmt: skip
+        )
 
 
 # --- what ends soon ---------------------------------------------------------------------------------
@@ -83,12 +91,12 @@ def _ending(at: datetime) -> sa.Select[Any]:
     )
 
 
-def is_ending(session: Session, act: Act) -> bool:
+def is_ending(session: Session, act: Actor) -> bool:
     """Whether somebody is to be told that an authority ends soon."""
     return session.scalar(_ending(act.at).limit(1)) is not None
 
 
-def warn(session: Session, act: Act) -> int:
+def warn(session: Session, act: Actor) -> int:
     """Tell the person, the member's managers and staff of every authority that ends soon, once; how many."""
     rows = session.scalars(_ending(act.at).with_for_update(of=Authority)).all()
     for row in rows:

@@ -8,10 +8,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.identity import service as identity
 from portal.members.authority_rules import AuthorityKind, Basis
 from portal.members.models import AUTHORITY_MOVES, Authority, AuthorityState, Seat
@@ -30,14 +30,21 @@ def basis_of(row: Authority) -> Basis:
     return Basis(row.kind, row.basis, row.document_date, row.valid_until)
 
 
-def add(session: Session, act: Act, seat: Seat, basis: Basis, *, claimed_by: str | None) -> Authority:
+def add(session: Session, act: Actor, seat: Seat, basis: Basis, *, claimed_by: str | None) -> Authority:
     """A new claim for a seat whose row is locked; one that waited before is withdrawn, as replaced."""
     close(session, act, seat, states=(AuthorityState.claimed,), reason=None)
     row = Authority(
-        id=new_id(), seat_id=seat.id, kind=basis.kind, basis=basis.words.strip(),
-        document_date=basis.document_date, valid_until=basis.valid_until, claimed_by=claimed_by,
-        claimed_at=act.at, vouched=False, state=AuthorityState.claimed,
-    )  # fmt: skip
+        id=new_id(),
+        seat_id=seat.id,
+        kind=basis.kind,
+        basis=basis.words.strip(),
+        document_date=basis.document_date,
+        valid_until=basis.valid_until,
+        claimed_by=claimed_by,
+        claimed_at=act.at,
+        vouched=False,
+        state=AuthorityState.claimed,
+    )
     session.add(row)
     session.flush()
     log.append(session, act, "members:authority:claimed", row.id, {"seat": seat.id, "kind": basis.kind.value})
@@ -46,7 +53,7 @@ def add(session: Session, act: Act, seat: Seat, basis: Basis, *, claimed_by: str
 
 def verify(
     session: Session,
-    act: Act,
+    act: Actor,
     seat: Seat,
     row: Authority,
     *,
@@ -56,13 +63,13 @@ def verify(
 ) -> None:
     """The claim is checked, for a person of this *name*; what was verified before is replaced by it."""
     close(session, act, seat, states=(AuthorityState.verified,), reason=None)
-    row.state = move(AUTHORITY_MOVES, row.state, AuthorityState.verified, say("The claim of authority"))
+    row.state = transition(AUTHORITY_MOVES, row.state, AuthorityState.verified, msg("The claim of authority"))
     row.verified_by, row.verified_at, row.verified_name, row.vouched = by, act.at, name, vouched
     session.flush()
     log.append(session, act, "members:authority:verified", row.id, {"seat": seat.id, "vouched": vouched})
 
 
-def vouch(session: Session, act: Act, seat: Seat, basis: Basis, *, by: str | None, name: str) -> Authority:
+def vouch(session: Session, act: Actor, seat: Seat, basis: Basis, *, by: str | None, name: str) -> Authority:
     """The association itself names and verifies the person in one act: it invited, or set the portal up."""
     row = add(session, act, seat, basis, claimed_by=by)
     verify(session, act, seat, row, by=by, name=name, vouched=True)
@@ -77,7 +84,7 @@ def stated(words: str, *, staff: bool) -> Basis:
 
 def close(
     session: Session,
-    act: Act,
+    act: Actor,
     seat: Seat,
     *,
     states: Iterable[AuthorityState] = OPEN,
@@ -95,9 +102,9 @@ def close(
     return len(rows)
 
 
-def end(session: Session, act: Act, row: Authority, state: AuthorityState, reason: str | None) -> None:
+def end(session: Session, act: Actor, row: Authority, state: AuthorityState, reason: str | None) -> None:
     """Refuse or withdraw one claim."""
-    row.state = move(AUTHORITY_MOVES, row.state, state, say("The claim of authority"))
+    row.state = transition(AUTHORITY_MOVES, row.state, state, msg("The claim of authority"))
     row.closed_by, row.closed_at, row.reason = act.person_id, act.at, reason
     session.flush()
     log.append(session, act, f"members:authority:{state.value}", row.id, {"seat": row.seat_id})

@@ -6,7 +6,7 @@ from typing import Final, Literal
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.identity import service as identity
 from portal.members.models import Seat
@@ -21,7 +21,7 @@ _EVENTS: Final = {
 }
 
 
-def seat(session: Session, act: Act, row: Seat, what: What) -> None:
+def seat(session: Session, act: Actor, row: Seat, what: What) -> None:
     """Tell the holder of *row* what happened to the seat, unless it is the holder who did it."""
     identity.note_event(session, act, row.person_id, _EVENTS[what])
     if act.person_id in {None, row.person_id}:  # the command line, the demonstration; or oneself
@@ -29,7 +29,11 @@ def seat(session: Session, act: Act, row: Seat, what: What) -> None:
     person = identity.people(session, [row.person_id])[row.person_id]
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
     outbox.add(
-        session, act, key=f"identity:seat:{new_id()}", to=person.email, language=person.language,
+        session,
+        act,
+        key=f"identity:seat:{new_id()}",
+        to=person.email,
+        language=person.language,
         template="identity/seat",
         context={"name": person.name, "what": what, "member_names": names and dict(names)},
-    )  # fmt: skip
+    )

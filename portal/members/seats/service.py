@@ -10,9 +10,9 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, about_typed, require
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, about_typed, require_permission, step_up_binding
+from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.identity import service as identity
@@ -45,11 +45,18 @@ def _whole(*which: sa.ColumnElement[bool]) -> sa.Executable:
     person, verifier = identity.directory("seated"), identity.directory("verifier")
     stands, waits = aliased(Authority), aliased(Authority)
     columns = (
-        Seat, person.c.name, person.c.email, person.c.language, person.c.disabled, Member.names,
-        stands.verified_at, stands.verified_name, verifier.c.name.label("verifier"),
+        Seat,
+        person.c.name,
+        person.c.email,
+        person.c.language,
+        person.c.disabled,
+        Member.names,
+        stands.verified_at,
+        stands.verified_name,
+        verifier.c.name.label("verifier"),
         *(getattr(stands, name).label(f"stands_{name}") for name in ("id", *_BASIS)),
         *(getattr(waits, name).label(f"waits_{name}") for name in ("id", *_BASIS)),
-    )  # fmt: skip
+    )
     return (
         sa.select(*columns)
         .join_from(Seat, person, person.c.id == Seat.person_id)
@@ -72,11 +79,23 @@ def _views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
         )
         views.append(
             SeatView(
-                row.id, row.person_id, row.name, row.email, row.language, row.member_id, row.names,
-                effective(granted, standing, name=row.name, at=at), granted, row.title, standing,
-                row.waits_id, row.waits_id and _basis(row, "waits"), row.ended_at, row.disabled,
+                row.id,
+                row.person_id,
+                row.name,
+                row.email,
+                row.language,
+                row.member_id,
+                row.names,
+                effective(granted, standing, name=row.name, at=at),
+                granted,
+                row.title,
+                standing,
+                row.waits_id,
+                row.waits_id and _basis(row, "waits"),
+                row.ended_at,
+                row.disabled,
             )
-        )  # fmt: skip
+        )
     return tuple(views)
 
 
@@ -142,14 +161,14 @@ def seat(session: Session, seat_id: str) -> SeatView:
     return found
 
 
-def get_seat(session: Session, act: Act, *, seat_id: str) -> SeatView:
+def get_seat(session: Session, act: Actor, *, seat_id: str) -> SeatView:
     """A seat that the act may read; `NotFound` else."""
     view = seat(session, seat_id)
     require_seats(act, Permission.seat_read, view.member_id)
     return view
 
 
-def list_seats(session: Session, act: Act, *, member_id: str | None) -> tuple[SeatView, ...]:
+def list_seats(session: Session, act: Actor, *, member_id: str | None) -> tuple[SeatView, ...]:
     """The live seats of a member (None: of the association)."""
     require_seats(act, Permission.seat_read, member_id)
     return _with_the_resting(session, member_id)
@@ -195,41 +214,41 @@ def _with_the_resting(session: Session, member_id: str | None) -> tuple[SeatView
 
 
 def require_seats(
-    act: Act, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
+    act: Actor, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
 ) -> None:
-    """As `require`; the association's seats do not exist for members."""
-    require(act, permission, member_id=member_id, about=about, to_look=to_look)
+    """As `require_permission`; the association's seats do not exist for members."""
+    require_permission(act, permission, member_id=member_id, about=about, to_look=to_look)
     if member_id is None and not act.is_staff:
         raise NotFound
 
 
-def require_administrator(act: Act, member_id: str | None) -> None:
+def require_administrator(act: Actor, member_id: str | None) -> None:
     """The association's own seats and invitations are its administrators', not every case manager's."""
     if member_id is None and not act.roles & {Role.administrator, Role.system}:
-        raise Forbidden(say("Only an administrator of the association manages its seats and invitations."))
+        raise Forbidden(msg("Only an administrator of the association manages its seats and invitations."))
 
 
-def authority_problem(roles: Collection[Role], authority: str) -> Sentence | None:
+def authority_problem(roles: Collection[Role], authority: str) -> LazyMessage | None:
     """What is wrong with the basis on which somebody is to have *roles*, or None."""
     if Role.signatory in roles and not authority.strip():
-        return say("Say on what basis this person may sign for the company, for example the office held.")
-    return say("At most %(n)s characters.", n=MAX_WORDS) if len(authority) > MAX_WORDS else None
+        return msg("Say on what basis this person may sign for the company, for example the office held.")
+    return msg("At most %(n)s characters.", n=MAX_WORDS) if len(authority) > MAX_WORDS else None
 
 
-def check_roles(act: Act, member_id: str | None, roles: Collection[Role], *, for_self: bool) -> None:
+def check_roles(act: Actor, member_id: str | None, roles: Collection[Role], *, for_self: bool) -> None:
     """Refuse roles that this kind of seat cannot have, and a signatory's role given to oneself."""
     allowed = STAFF_ROLES if member_id is None else MEMBER_ROLES
     if not roles or not set(roles) <= allowed:
-        raise Conflict(say("Choose at least one role, of those that this seat can have."))
+        raise Conflict(msg("Choose at least one role, of those that this seat can have."))
     if member_id is None and Role.system not in act.roles and Role.administrator not in act.roles:
-        raise Forbidden(say("Only an administrator of the association gives its roles."))
+        raise Forbidden(msg("Only an administrator of the association gives its roles."))
     if for_self and Role.system not in act.roles:
-        raise Forbidden(say("Nobody gives a role to themselves. Ask somebody else who manages these seats."))
+        raise Forbidden(msg("Nobody gives a role to themselves. Ask somebody else who manages these seats."))
 
 
 def add_seat(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     person_id: str,
     member_id: str | None,
@@ -245,22 +264,29 @@ def add_seat(
         act,
         Permission.seat_manage,
         member_id,
-        about_typed(about_of("add", person_id, member_id), [role.value for role in roles]),
+        about_typed(step_up_binding("add", person_id, member_id), [role.value for role in roles]),
     )
     check_roles(act, member_id, roles, for_self=person_id == act.person_id)
     if problem := authority_problem(roles, authority):
-        raise Invalid([Problem("authority", problem)])
+        raise ValidationError([FieldError("authority", problem)])
     if member_id is not None:
         db.lock(session, Member, member_id)
     return make_seat(
-        session, act, person_id=person_id, member_id=member_id, roles=roles, title=title or {},
-        authority=authority, verified=act.is_staff, verified_by=act.person_id,
-    )  # fmt: skip
+        session,
+        act,
+        person_id=person_id,
+        member_id=member_id,
+        roles=roles,
+        title=title or {},
+        authority=authority,
+        verified=act.is_staff,
+        verified_by=act.person_id,
+    )
 
 
 def make_seat(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     person_id: str,
     member_id: str | None,
@@ -311,7 +337,7 @@ def make_seat(
 
 def grant_roles(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     seat_id: str,
     roles: Collection[Role],
@@ -321,14 +347,14 @@ def grant_roles(
 
     What it rested on ends with it: whoever gets it again needs another authority. Raises `Conflict`.
     """
-    about = about_typed(about_of(ROLES, seat_id), [role.value for role in roles])
+    about = about_typed(step_up_binding(ROLES, seat_id), [role.value for role in roles])
     row = managed(session, act, Permission.seat_manage, seat_id, about)
     had = {Role(role) for role in row.roles}
     new = set(roles) - had
     check_roles(act, row.member_id, roles, for_self=bool(new) and row.person_id == act.person_id)
     if new & BINDING:
         raise Conflict(
-            say("Nobody is made a signatory or an officer here: claim the authority for the person.")
+            msg("Nobody is made a signatory or an officer here: claim the authority for the person.")
         )
     row.roles = sorted(role.value for role in roles)
     row.title = dict(title) if title is not None else row.title
@@ -344,15 +370,15 @@ def grant_roles(
     return seat(session, row.id)
 
 
-def end_seat(session: Session, act: Act, *, seat_id: str) -> None:
+def end_seat(session: Session, act: Actor, *, seat_id: str) -> None:
     """End a seat, and the sessions that act from it. What was signed from it stays."""
-    row = managed(session, act, Permission.seat_manage, seat_id, about_of(END, seat_id))
+    row = managed(session, act, Permission.seat_manage, seat_id, step_up_binding(END, seat_id))
     end_row(session, act, row)
     _keep_an_administrator(session, row, Role.administrator.value in row.roles)
     _keep_a_manager(session, act, row, Role.manager.value in row.roles)
 
 
-def end_row(session: Session, act: Act, row: Seat, *, tell: bool = True) -> None:
+def end_row(session: Session, act: Actor, row: Seat, *, tell: bool = True) -> None:
     """The end itself, of a row that is locked (for this room, after its checks). *tell*: by mail."""
     row.ended_at = act.at
     session.flush()
@@ -362,14 +388,14 @@ def end_row(session: Session, act: Act, row: Seat, *, tell: bool = True) -> None
         emails.seat(session, act, row, "ended")
 
 
-def end_handed_over(session: Session, act: Act, seat_id: str) -> None:
+def end_handed_over(session: Session, act: Actor, seat_id: str) -> None:
     """The colleague has taken over: the seat ends, unless it has ended before."""
     row = db.lock(session, Seat, seat_id)
     if row.ended_at is None:
         end_row(session, act, row)
 
 
-def managed(session: Session, act: Act, permission: Permission, seat_id: str, about: str) -> Seat:
+def managed(session: Session, act: Actor, permission: Permission, seat_id: str, about: str) -> Seat:
     """The live seat, locked, if the act may do this to it; checked before its existence is told.
 
     *about*: what the proof is to be bound to.
@@ -381,7 +407,7 @@ def managed(session: Session, act: Act, permission: Permission, seat_id: str, ab
     require_administrator(act, member_id[0])
     row = db.lock(session, Seat, seat_id)
     if row.ended_at is not None:
-        raise Conflict(say("This seat has ended."))
+        raise Conflict(msg("This seat has ended."))
     return row
 
 
@@ -403,7 +429,7 @@ def _managers(session: Session, besides: Seat, *, lock: bool) -> bool:
     return any(Role.manager.value in one.roles for one in rows)
 
 
-def _keep_a_manager(session: Session, act: Act, changed: Seat, was_manager: bool) -> None:
+def _keep_a_manager(session: Session, act: Actor, changed: Seat, was_manager: bool) -> None:
     """A member that nobody manages can invite nobody; only the association may leave it so, knowing it."""
     if changed.member_id is None or not was_manager or act.is_staff:
         return
@@ -411,7 +437,7 @@ def _keep_a_manager(session: Session, act: Act, changed: Seat, was_manager: bool
         return
     if not _managers(session, changed, lock=True):
         raise Conflict(
-            say(
+            msg(
                 "This is the last person who manages your company’s seats. "
                 "Make somebody else a manager first, hand the seat over, or ask the association."
             )
@@ -426,10 +452,10 @@ def _keep_an_administrator(session: Session, changed: Seat, was_administrator: b
     seats = [seat for seat in session.scalars(query) if Role.administrator.value in seat.roles]
     people = identity.people(session, {seat.person_id for seat in seats})
     if all(person.disabled for person in people.values()):
-        raise Conflict(say("The association needs an administrator: make somebody else one first."))
+        raise Conflict(msg("The association needs an administrator: make somebody else one first."))
 
 
-def choose_seat(session: Session, act: Act, *, session_id: str, seat_id: str) -> identity.Entered:
+def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> identity.SessionGrant:
     """From now on this session acts from that seat, which must be the person's own and live.
 
     Returns the session with its new token: a copy of the cookie does not come along to the other seat.
@@ -439,7 +465,7 @@ def choose_seat(session: Session, act: Act, *, session_id: str, seat_id: str) ->
         raise NotFound
     if not identity.may_act_for(session, session_id=session_id, member_id=mine.member_id):
         raise Forbidden(
-            say(
+            msg(
                 "You signed in with a company’s account, which lets you act for that company only. To act "
                 "for somebody else, sign out, then sign in with your password."
             )

@@ -7,9 +7,9 @@ from flask.typing import ResponseReturnValue
 from flask_login import current_user
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Forbidden, Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, Forbidden, ValidationError
+from portal.core.i18n.messages import msg
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.passwords import SHORTEST
@@ -19,44 +19,53 @@ from portal.members import service as members
 from portal.members.forms.registry import AcceptForm, DeclineForm, RedirectForm
 from portal.members.views.base import act_from, bp, problems_of
 from portal.web.access import public
-from portal.web.context import current_act, signed_in
+from portal.web.context import current_actor, signed_in
 from portal.web.forms import Form
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 
 @public(bp, "/invitation/<token>", methods=["GET", "POST"])
 def invitation(token: str) -> ResponseReturnValue:
     """What the holder of the link is offered. Looking changes nothing; answering is a POST."""
-    act = current_act()
+    act = current_actor()
     offer = behind_link(act, members.read_invitation, token)
     answer = request.form.get("answer")
     accept = AcceptForm(formdata=request.form if answer == "accept" else None, name=offer.name)
     redirection = RedirectForm(formdata=request.form if answer == "redirect" else None)
     decline = DeclineForm(formdata=request.form if answer == "decline" else None)
     sent: Form = {"redirect": redirection, "decline": decline}.get(answer or "", accept)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if request.method == "POST":
         try:
             if response := _answered(act, token, sent):
                 return response
-        except (Invalid, Conflict) as error:
+        except (ValidationError, Conflict) as error:
             problems = problems_of(sent, error)
     page = render_template(
-        "members/invitation.html", offer=offer, accept=accept, decline=decline, redirection=redirection,
-        sent=sent, problems=problems, companies=_companies(offer), token=token, words=members.ROLE_WORDS,
-        shortest=SHORTEST, expired=offer.expired(act.at),
+        "members/invitation.html",
+        offer=offer,
+        accept=accept,
+        decline=decline,
+        redirection=redirection,
+        sent=sent,
+        problems=problems,
+        companies=_companies(offer),
+        token=token,
+        words=members.ROLE_WORDS,
+        shortest=SHORTEST,
+        expired=offer.expired(act.at),
         mine=current_user.is_authenticated and address_key(offer.email) == address_key(signed_in().email),
-    )  # fmt: skip
+    )
     return secretive((page, 422 if request.method == "POST" else 200))
 
 
 def _companies(offer: members.InvitationView) -> list[identity.ProviderView]:
     """The providers with which this invitation can be accepted: the member's, for the invited domain."""
-    found = db.read(identity.speaking_for, current_act(), address=offer.email)
+    found = db.read(identity.speaking_for, current_actor(), address=offer.email)
     return [one for one in found if one.member_id == offer.member_id]
 
 
-def _answered(act: Act, token: str, form: Form) -> ResponseReturnValue | None:
+def _answered(act: Actor, token: str, form: Form) -> ResponseReturnValue | None:
     """Carry the answer out; None where the form has problems."""
     if isinstance(form, AcceptForm):
         accepts = request.form.get("answer") == "accept" and (act.person_id or form.validate())
@@ -65,24 +74,31 @@ def _answered(act: Act, token: str, form: Form) -> ResponseReturnValue | None:
         return None
     if isinstance(form, RedirectForm):
         db.run(
-            members.redirect_invitation, act, token=token, name=form.colleague.data or "",
-            email=form.colleague_email.data or "", reason=form.why.data or "",
-        )  # fmt: skip
+            members.redirect_invitation,
+            act,
+            token=token,
+            name=form.colleague.data or "",
+            email=form.colleague_email.data or "",
+            reason=form.why.data or "",
+        )
     elif isinstance(form, DeclineForm):
         db.run(members.decline_invitation, act, token=token, reason=form.reason.data or "")
     return redirect(url_for("members.invitation", token=token), 303)
 
 
-def _accept(act: Act, token: str, form: AcceptForm) -> ResponseReturnValue:
+def _accept(act: Actor, token: str, form: AcceptForm) -> ResponseReturnValue:
     accepted = db.run(
-        members.accept_invitation, act, token=token, name=form.name.data or "",
+        members.accept_invitation,
+        act,
+        token=token,
+        name=form.name.data or "",
         password=form.password.data or None,
-    )  # fmt: skip
+    )
     if accepted.entered is not None:
         login.enter(accepted.entered)
     else:
         try:
             act_from(accepted.seat_id)
         except Forbidden as error:  # the seat is there; this session is bound to another company
-            return done(error.sentence, "desk.home")
-    return done(say("Welcome. Your seat is ready."), "desk.home")
+            return flash_and_redirect(error.sentence, "desk.home")
+    return flash_and_redirect(msg("Welcome. Your seat is ready."), "desk.home")

@@ -9,51 +9,58 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, Problem, ProofNeeded, TooMany
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import (
+    Conflict,
+    FieldError,
+    Forbidden,
+    ProofNeeded,
+    RateLimitExceeded,
+    ValidationError,
+)
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity.views.base import keep_problems
 from portal.members import service as members
 from portal.members.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_act
-from portal.web.forms import ProofForm
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.forms import StepUpForm
+from portal.web.responses import flash_and_redirect
 
 
-class AccountForm(ProofForm):
+class AccountForm(StepUpForm):
     """A question about somebody's account."""
 
     permission = Permission.person_manage
 
 
-_DEEDS: dict[str, tuple[Callable[..., Any], Sentence]] = {
-    "sign_out": (members.end_sessions, say("The person is signed out everywhere.")),
-    "disable": (members.disable_person, say("The account is disabled.")),
+_DEEDS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
+    "sign_out": (members.end_sessions, msg("The person is signed out everywhere.")),
+    "disable": (members.disable_person, msg("The account is disabled.")),
     "forget": (
         members.forget_factors,
-        say("The second factors are taken away. The person sets up new ones at the next sign-in."),
+        msg("The second factors are taken away. The person sets up new ones at the next sign-in."),
     ),
-    "enable": (members.enable_person, say("The account is enabled again.")),
+    "enable": (members.enable_person, msg("The account is enabled again.")),
 }
 
 
 @route(bp, "/people/<person_id>", Permission.person_manage, methods=["GET", "POST"])
 def person(person_id: str) -> ResponseReturnValue:
     """A person's account: sign the person out everywhere, disable it, enable it."""
-    view = db.read(members.get_account, current_act(), person_id=person_id)
+    view = db.read(members.get_account, current_actor(), person_id=person_id)
     form = AccountForm().binds(person_id)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     deed, told = _DEEDS.get(request.form.get("do", ""), (None, None))
     if deed is not None and told is not None and form.validate_on_submit():
         try:
             db.run(deed, form.prove(), person_id=person_id)
-        except Invalid as error:
+        except ValidationError as error:
             problems = keep_problems(form, error)
-        except (Conflict, Forbidden, ProofNeeded, TooMany) as error:
-            problems = (Problem("", error.sentence),)
+        except (Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
+            problems = (FieldError("", error.sentence),)
         else:
-            return done(told, "members.person", person_id=person_id)
+            return flash_and_redirect(told, "members.person", person_id=person_id)
     page = render_template(
         "members/person.html", account=view, form=form, problems=problems, words=members.ROLE_WORDS
     )

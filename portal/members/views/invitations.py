@@ -6,16 +6,24 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, Problem, ProofNeeded, Refused, TooMany
-from portal.core.i18n.messages import say, say_n
+from portal.core.errors import (
+    Conflict,
+    FieldError,
+    Forbidden,
+    PortalError,
+    ProofNeeded,
+    RateLimitExceeded,
+    ValidationError,
+)
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
 from portal.members.forms.registry import AddressForm, InviteManyForm, NamedForm
 from portal.members.views.base import bp, home_of, problems_of
 from portal.web.access import route
-from portal.web.context import current_act
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
 
 
 @route(bp, "/invitations/<invitation_id>", Permission.seat_read)
@@ -25,7 +33,7 @@ def sent(invitation_id: str) -> ResponseReturnValue:
 
 
 def _invitation(invitation_id: str) -> tuple[members.InvitationView, ...]:
-    return db.read(members.get_invitation, current_act(), invitation_id=invitation_id)
+    return db.read(members.get_invitation, current_actor(), invitation_id=invitation_id)
 
 
 def _named_form(one: members.InvitationView, *, sent: bool) -> NamedForm:
@@ -36,16 +44,22 @@ def _named_form(one: members.InvitationView, *, sent: bool) -> NamedForm:
 def _sent_page(
     found: tuple[members.InvitationView, ...],
     named: NamedForm | None = None,
-    problems: tuple[Problem, ...] = (),
+    problems: tuple[FieldError, ...] = (),
 ) -> str:
-    act, (one, *before) = current_act(), found
+    act, (one, *before) = current_actor(), found
     staff_only = one.member_id is None and not act.may(Permission.association_edit)
     return render_template(
-        "members/sent.html", one=one, before=before, words=members.ROLE_WORDS, act=act, problems=problems,
-        named=named or _named_form(one, sent=False), asked=named is not None,
+        "members/sent.html",
+        one=one,
+        before=before,
+        words=members.ROLE_WORDS,
+        act=act,
+        problems=problems,
+        named=named or _named_form(one, sent=False),
+        asked=named is not None,
         can={"invite": act.may(Permission.invitation_send) and not staff_only},
         back=home_of(one.member_id),
-    )  # fmt: skip
+    )
 
 
 @route(bp, "/invitations/<invitation_id>/named", Permission.invitation_send, methods=["POST"])
@@ -55,50 +69,53 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
     form = _named_form(found[0], sent=True)
     try:
         view = db.run(members.invite_named, form.prove(), invitation_id=invitation_id)
-    except (Invalid, ProofNeeded, TooMany) as error:
+    except (ValidationError, ProofNeeded, RateLimitExceeded) as error:
         return _sent_page(found, form, problems_of(form, error)), error.status
     endpoint, values = home_of(view.member_id)
-    return done(say("%(email)s has been invited.", email=view.email), endpoint, **values)
+    return flash_and_redirect(msg("%(email)s has been invited.", email=view.email), endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/aside", Permission.invitation_follow, methods=["POST"])
 def set_aside(invitation_id: str) -> ResponseReturnValue:
     """The answer has been seen, and nothing follows from it."""
-    view = db.run(members.set_aside, current_act(), invitation_id=invitation_id)
+    view = db.run(members.set_aside, current_actor(), invitation_id=invitation_id)
     endpoint, values = home_of(view.member_id)
-    return done(say("The answer is set aside; it stays in the list."), endpoint, **values)
+    return flash_and_redirect(msg("The answer is set aside; it stays in the list."), endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/reminders", Permission.invitation_follow, methods=["POST"])
 def reminders(invitation_id: str) -> ResponseReturnValue:
     """Switch the reminders of one invitation on or off."""
     on = request.form.get("remind") == "yes"
-    db.run(members.set_reminders, current_act(), invitation_id=invitation_id, remind=on)
-    sentence = say("Reminders are on.") if on else say("No reminders are sent any more.")
-    return done(sentence, "members.sent", invitation_id=invitation_id)
+    db.run(members.set_reminders, current_actor(), invitation_id=invitation_id, remind=on)
+    sentence = msg("Reminders are on.") if on else msg("No reminders are sent any more.")
+    return flash_and_redirect(sentence, "members.sent", invitation_id=invitation_id)
 
 
 @route(bp, "/invitations/<invitation_id>/address", Permission.invitation_send, methods=["GET", "POST"])
 def address(invitation_id: str) -> ResponseReturnValue:
     """Send an invitation to another address."""
-    act = current_act()
+    act = current_actor()
     one = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
     form = AddressForm(email=one.email, name=one.name).binds(members.ADDRESS, invitation_id)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             view = db.run(
-                members.correct_address, form.prove(), invitation_id=invitation_id, email=form.email.data,
+                members.correct_address,
+                form.prove(),
+                invitation_id=invitation_id,
+                email=form.email.data,
                 name=form.name.data or "",
-            )  # fmt: skip
-        except (Invalid, Conflict, Forbidden, ProofNeeded, TooMany) as error:
+            )
+        except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
             problems = problems_of(form, error)
         else:
-            sentence = say(
+            sentence = msg(
                 "A new invitation is on its way to %(email)s; the earlier link is worth nothing.",
                 email=view.email,
             )
-            return done(sentence, "members.sent", invitation_id=view.id)
+            return flash_and_redirect(sentence, "members.sent", invitation_id=view.id)
     page = render_template("members/address.html", form=form, one=one, problems=problems)
     return page, 422 if request.method == "POST" else 200
 
@@ -109,7 +126,7 @@ def invite_many() -> ResponseReturnValue:
     form = InviteManyForm(roles=["viewer", "contributor", "signatory", "manager"], language="ja")
     form.roles.offer(staff=False)
     plan: members.Plan | None = None
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             if form.file.data:
@@ -119,8 +136,8 @@ def invite_many() -> ResponseReturnValue:
                 return _send_many(form, lines, only_right=wish == "right")
             plan = _plan(form, lines) if lines else None
         except ReadError as error:
-            problems = (Problem("file", error.sentence),)
-        except Refused as error:
+            problems = (FieldError("file", error.sentence),)
+        except PortalError as error:
             problems = problems_of(form, error)
             plan = _plan(form, lines)
     if plan is not None:
@@ -133,9 +150,12 @@ def invite_many() -> ResponseReturnValue:
 
 def _plan(form: InviteManyForm, lines: tuple[members.InvitationLine, ...]) -> members.Plan:
     return db.read(
-        members.plan_invitations, current_act(), lines=lines, roles=form.roles.roles,
+        members.plan_invitations,
+        current_actor(),
+        lines=lines,
+        roles=form.roles.roles,
         language=form.language.data,
-    )  # fmt: skip
+    )
 
 
 def _send_many(
@@ -143,8 +163,13 @@ def _send_many(
 ) -> ResponseReturnValue:
     shown = request.form.get("shown", "")
     sent = db.run(
-        members.invite_many, form.binds(members.MANY, shown).prove(), lines=lines, roles=form.roles.roles,
-        language=form.language.data, shown=shown, only_right=only_right,
-    )  # fmt: skip
-    sentence = say_n("%(n)s person has been invited.", "%(n)s people have been invited.", len(sent))
-    return done(sentence, "members.index")
+        members.invite_many,
+        form.binds(members.MANY, shown).prove(),
+        lines=lines,
+        roles=form.roles.roles,
+        language=form.language.data,
+        shown=shown,
+        only_right=only_right,
+    )
+    sentence = msg_plural("%(n)s person has been invited.", "%(n)s people have been invited.", len(sent))
+    return flash_and_redirect(sentence, "members.index")

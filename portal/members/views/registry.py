@@ -8,9 +8,9 @@ from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Invalid, NotFound, Problem
-from portal.core.i18n.messages import say, say_n
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.identity.views.base import keep_problems
 from portal.members import filters
@@ -22,30 +22,37 @@ from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.components import tables
 from portal.web.components.table_view import Listing, listing
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.web.forms import Form
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 
-def _kept(form: Form, error: Invalid | Conflict) -> tuple[Problem, ...]:
-    return keep_problems(form, error) if isinstance(error, Invalid) else (Problem("", error.sentence),)
+def _kept(form: Form, error: ValidationError | Conflict) -> tuple[FieldError, ...]:
+    return (
+        keep_problems(form, error)
+        if isinstance(error, ValidationError)
+        else (FieldError("", error.sentence),)
+    )
 
 
 @route(bp, "/members", Permission.member_read)
 def index() -> ResponseReturnValue:
     """The registry: looked through, filtered, sorted, chosen from."""
-    act = current_act()
+    act = current_actor()
     table, found = _listed(act)
     page = tables.paged(table.spec, table.wanted, found)
     shown = page.rows
     return render_template(
-        "members/index.html", members=shown, table=table.of(page),
+        "members/index.html",
+        members=shown,
+        table=table.of(page),
         signatories=db.read(members.with_signatory, act, member_ids=[one.id for one in shown]),
-        can=_can(), may_ask=act.may(Permission.campaign_invite),
-    )  # fmt: skip
+        can=_can(),
+        may_ask=act.may(Permission.campaign_invite),
+    )
 
 
-def _listed(act: Act) -> tuple[Listing, tuple[members.MemberView, ...]]:
+def _listed(act: Actor) -> tuple[Listing, tuple[members.MemberView, ...]]:
     """The registry as the address asks for it, over all pages."""
     spec = filters.spec(db.read(members.categories, act), db.read(members.countries, act))
     table = listing(spec)
@@ -64,7 +71,7 @@ def _listed(act: Act) -> tuple[Listing, tuple[members.MemberView, ...]]:
 @route(bp, "/members.csv", Permission.member_read)
 def export() -> ResponseReturnValue:
     """The chosen members as a table, to be imported again; where none is chosen, all found."""
-    _table, found = _listed(current_act())
+    _table, found = _listed(current_actor())
     chosen = set(request.args.getlist("member"))
     data = members.write_members_csv(one for one in found if not chosen or one.id in chosen)
     response = Response(data, mimetype="text/csv")
@@ -75,7 +82,7 @@ def export() -> ResponseReturnValue:
 @route(bp, "/members/<member_id>", Permission.seat_read)
 def show(member_id: str) -> ResponseReturnValue:
     """One member: its entry, its people, its invitations."""
-    act = current_act()
+    act = current_actor()
     now = db.read(members.where_now, act, member_id=member_id)
     if now != member_id and act.is_staff:
         return redirect(url_for("members.show", member_id=now), 302)
@@ -86,12 +93,14 @@ def show(member_id: str) -> ResponseReturnValue:
         earlier=db.read(members.earlier_entries, act, member_id=member_id) if act.is_staff else (),
         seats=db.read(members.list_seats, act, member_id=member_id),
         invitations=db.read(members.list_invitations, act, member_id=member_id),
-        words=members.ROLE_WORDS, act=act, can=_can(),
-    )  # fmt: skip
+        words=members.ROLE_WORDS,
+        act=act,
+        can=_can(),
+    )
 
 
 def _can() -> dict[str, bool]:
-    act = current_act()
+    act = current_actor()
     return {
         "edit": act.may(Permission.member_edit),
         "merge": act.may(Permission.member_merge),
@@ -107,22 +116,28 @@ def _can() -> dict[str, bool]:
 def new() -> ResponseReturnValue:
     """Enter a member."""
     form = MemberForm()
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     namesakes: tuple[members.MemberView, ...] = ()
     duplicate = None
     if form.validate_on_submit():
         namesakes = _namesakes(form)
         try:
-            view = None if namesakes else db.run(members.create_member, current_act(), row=form.row)
-        except (Invalid, Conflict) as error:
+            view = None if namesakes else db.run(members.create_member, current_actor(), row=form.row)
+        except (ValidationError, Conflict) as error:
             problems, duplicate = _kept(form, error), getattr(error, "member_id", None)
         else:
             if view is not None:
-                return done(say("The member has been entered."), "members.show", member_id=view.id)
+                return flash_and_redirect(
+                    msg("The member has been entered."), "members.show", member_id=view.id
+                )
     page = render_template(
-        "members/edit.html", form=form, member=None, problems=problems, namesakes=namesakes,
+        "members/edit.html",
+        form=form,
+        member=None,
+        problems=problems,
+        namesakes=namesakes,
         duplicate=duplicate,
-    )  # fmt: skip
+    )
     return page, 422 if request.method == "POST" else 200
 
 
@@ -130,7 +145,7 @@ def _namesakes(form: MemberForm) -> tuple[members.MemberView, ...]:
     """The members of that name which the page has not shown yet; from now on it has. Mistakes come first."""
     if problems_of(form.row):
         return ()
-    found = db.read(members.same_name, current_act(), names=list(form.row.names.values()))
+    found = db.read(members.same_name, current_actor(), names=list(form.row.names.values()))
     shown = set((form.besides.data or "").split())
     form.besides.data = " ".join(one.id for one in found)
     return () if {one.id for one in found} <= shown else found
@@ -139,23 +154,25 @@ def _namesakes(form: MemberForm) -> tuple[members.MemberView, ...]:
 @route(bp, "/members/<member_id>/edit", Permission.member_edit, methods=["GET", "POST"])
 def edit(member_id: str) -> ResponseReturnValue:
     """Change a member's entry."""
-    view = db.read(members.get_member, current_act(), member_id=member_id)
+    view = db.read(members.get_member, current_actor(), member_id=member_id)
     form = MemberForm.showing(view)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     duplicate = None
     if form.validate_on_submit():
         try:
             db.run(
                 members.edit_member,
-                current_act(),
+                current_actor(),
                 member_id=member_id,
                 row=form.row,
                 shown=form.shown.data or "",
             )
-        except (Invalid, Conflict) as error:
+        except (ValidationError, Conflict) as error:
             problems, duplicate = _kept(form, error), getattr(error, "member_id", None)
         else:
-            return done(say("The member has been changed."), "members.show", member_id=member_id)
+            return flash_and_redirect(
+                msg("The member has been changed."), "members.show", member_id=member_id
+            )
     page = render_template(
         "members/edit.html", form=form, member=view, problems=problems, duplicate=duplicate
     )
@@ -172,13 +189,17 @@ def import_() -> ResponseReturnValue:
     if not form.validate_on_submit():
         return render_template("members/import.html", form=form, plan=None), 422 if form.errors else 200
     data = form.file.data.read()
-    plan = db.read(members.plan_import, current_act(), data=data)
+    plan = db.read(members.plan_import, current_actor(), data=data)
     new = [one for one in plan.lines if one.member is None]
     return render_template(
-        "members/import.html", form=form, plan=plan, new=new, fields=MemberForm(formdata=None),
-        taken=db.read(members.taken_names, current_act(), rows=[one.row for one in new]),
+        "members/import.html",
+        form=form,
+        plan=plan,
+        new=new,
+        fields=MemberForm(formdata=None),
+        taken=db.read(members.taken_names, current_actor(), rows=[one.row for one in new]),
         confirm=ConfirmForm(formdata=None, table=base64.b64encode(data).decode(), shown=plan.digest),
-    ), 422 if plan.problems else 200  # fmt: skip
+    ), 422 if plan.problems else 200
 
 
 @route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
@@ -191,13 +212,13 @@ def confirm() -> ResponseReturnValue:
         data = base64.b64decode(form.table.data, validate=True)
     except ValueError as error:  # no base64, or not even ASCII
         raise NotFound from error
-    entered = db.run(members.import_members, current_act(), data=data, shown=form.shown.data)
-    sentence = say_n(
+    entered = db.run(members.import_members, current_actor(), data=data, shown=form.shown.data)
+    sentence = msg_plural(
         "%(n)s member has been entered or changed.",
         "%(n)s members have been entered or changed.",
         len(entered),
     )
-    return done(sentence, "members.index")
+    return flash_and_redirect(sentence, "members.index")
 
 
 # --- the association ------------------------------------------------------------------------------
@@ -206,14 +227,16 @@ def confirm() -> ResponseReturnValue:
 @route(bp, "/association", Permission.member_read)
 def association() -> ResponseReturnValue:
     """The association: its entry, its people, its invitations."""
-    act = current_act()
+    act = current_actor()
     return render_template(
         "members/association.html",
         association=db.read(members.find_association, act),
         seats=db.read(members.list_seats, act, member_id=None),
         invitations=db.read(members.list_invitations, act, member_id=None),
-        words=members.ROLE_WORDS, act=act, can=_can_here(),
-    )  # fmt: skip
+        words=members.ROLE_WORDS,
+        act=act,
+        can=_can_here(),
+    )
 
 
 def _can_here() -> dict[str, bool]:
@@ -225,14 +248,14 @@ def _can_here() -> dict[str, bool]:
 @route(bp, "/association/edit", Permission.association_edit, methods=["GET", "POST"])
 def edit_association() -> ResponseReturnValue:
     """Change the association's entry."""
-    form = AssociationForm.showing(db.read(members.find_association, current_act()))
-    problems: tuple[Problem, ...] = ()
+    form = AssociationForm.showing(db.read(members.find_association, current_actor()))
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            db.run(members.set_association, current_act(), **form.values)
-        except (Invalid, Conflict) as error:
+            db.run(members.set_association, current_actor(), **form.values)
+        except (ValidationError, Conflict) as error:
             problems = _kept(form, error)
         else:
-            return done(say("The association has been changed."), "members.association")
+            return flash_and_redirect(msg("The association has been changed."), "members.association")
     page = render_template("members/edit_association.html", form=form, problems=problems)
     return page, 422 if request.method == "POST" else 200

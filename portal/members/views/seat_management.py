@@ -8,15 +8,15 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.errors import (
     Conflict,
+    FieldError,
     Forbidden,
-    Invalid,
     NotFound,
-    Problem,
+    PortalError,
     ProofNeeded,
-    Refused,
-    TooMany,
+    RateLimitExceeded,
+    ValidationError,
 )
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.authority_rules import BINDING
@@ -25,9 +25,9 @@ from portal.members.invitations.handover import HAND_OVER
 from portal.members.seats.service import END, ROLES, require_administrator
 from portal.members.views.base import act_from, bp, home_of, problems_of
 from portal.web.access import route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.parameters import local_path
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 # --- inviting -------------------------------------------------------------------------------------
 
@@ -45,28 +45,37 @@ def invite_staff() -> ResponseReturnValue:
 
 
 def _invite(member_id: str | None) -> ResponseReturnValue:
-    act = current_act()
+    act = current_actor()
     member = db.read(members.get_member, act, member_id=member_id) if member_id else None
     known = db.read(members.sister_people, act, member_id=member_id) if member_id else ()
     chosen = next((one for one in known if one.person_id == request.args.get("person")), None)
     form = InviteForm(
         language=chosen.language if chosen else "ja" if member is None or member.country == "JP" else "en",
-        email=chosen.email if chosen else "", name=chosen.person_name if chosen else "",
-    ).binds("invite", member_id)  # fmt: skip
+        email=chosen.email if chosen else "",
+        name=chosen.person_name if chosen else "",
+    ).binds("invite", member_id)
     form.roles.offer(staff=member_id is None)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             sent = db.run(
-                members.invite, form.prove(), email=form.email.data, name=form.name.data or "",
-                roles=form.roles.roles, member_id=member_id, language=form.language.data, title=form.title,
+                members.invite,
+                form.prove(),
+                email=form.email.data,
+                name=form.name.data or "",
+                roles=form.roles.roles,
+                member_id=member_id,
+                language=form.language.data,
+                title=form.title,
                 authority=form.authority.data or "",
-            )  # fmt: skip
-        except (Invalid, Conflict, Forbidden, ProofNeeded, TooMany) as error:
+            )
+        except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
             problems = problems_of(form, error)
         else:
             endpoint, values = home_of(member_id)
-            return done(say("%(email)s has been invited.", email=sent.email), endpoint, **values)
+            return flash_and_redirect(
+                msg("%(email)s has been invited.", email=sent.email), endpoint, **values
+            )
     page = render_template("members/invite.html", form=form, member=member, problems=problems, known=known)
     return page, 422 if request.method == "POST" else 200
 
@@ -74,18 +83,18 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
 @route(bp, "/invitations/<invitation_id>/resend", Permission.invitation_follow, methods=["POST"])
 def resend(invitation_id: str) -> ResponseReturnValue:
     """Send an invitation again, with a new link."""
-    sent = db.run(members.resend_invitation, current_act(), invitation_id=invitation_id)
+    sent = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
     endpoint, values = home_of(sent.member_id)
-    sentence = say("A new link is on its way to %(email)s; the old one is worth nothing.", email=sent.email)
-    return done(sentence, endpoint, **values)
+    sentence = msg("A new link is on its way to %(email)s; the old one is worth nothing.", email=sent.email)
+    return flash_and_redirect(sentence, endpoint, **values)
 
 
 @route(bp, "/invitations/<invitation_id>/revoke", Permission.invitation_revoke, methods=["POST"])
 def revoke(invitation_id: str) -> ResponseReturnValue:
     """Withdraw an invitation."""
-    member_id = db.run(members.revoke_invitation, current_act(), invitation_id=invitation_id)
+    member_id = db.run(members.revoke_invitation, current_actor(), invitation_id=invitation_id)
     endpoint, values = home_of(member_id)
-    return done(say("The invitation has been withdrawn."), endpoint, **values)
+    return flash_and_redirect(msg("The invitation has been withdrawn."), endpoint, **values)
 
 
 # --- seats ----------------------------------------------------------------------------------------
@@ -94,7 +103,7 @@ def revoke(invitation_id: str) -> ResponseReturnValue:
 @route(bp, "/seats", Permission.own_account_use, methods=["GET", "POST"])
 def seats() -> ResponseReturnValue:
     """For whom one acts from now on in this browser."""
-    act = current_act()
+    act = current_actor()
     form = ChooseForm(next=request.args.get("next", ""))
     if form.validate_on_submit():
         act_from(form.seat.data)
@@ -106,44 +115,53 @@ def seats() -> ResponseReturnValue:
 @route(bp, "/seats/<seat_id>", Permission.seat_manage, methods=["GET", "POST"])
 def seat(seat_id: str) -> ResponseReturnValue:
     """One seat: its roles, its end, what its authority rests on. Binds, so it asks for a fresh proof."""
-    act = current_act()
+    act = current_actor()
     view = db.read(members.get_seat, act, seat_id=seat_id)
     what = request.form.get("do", "save")
     given = {"formdata": None} if what == "end" else {}  # that question is a form of its own
     form = SeatForm(
-        roles=[role.value for role in view.granted], title_ja=view.title.get("ja", ""),
-        title_en=view.title.get("en", ""), **given,
-    ).binds(ROLES, seat_id)  # fmt: skip
+        roles=[role.value for role in view.granted],
+        title_ja=view.title.get("ja", ""),
+        title_en=view.title.get("en", ""),
+        **given,
+    ).binds(ROLES, seat_id)
     form.roles.offer(staff=view.member_id is None, without=BINDING - view.granted)
     ending = EndForm(**({} if what == "end" else {"formdata": None})).binds(END, seat_id)
     sent = ending if what == "end" else form
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if sent.validate_on_submit():
         try:
             sentence = _manage(sent, seat_id)
-        except (Invalid, Conflict, Forbidden, ProofNeeded, TooMany) as error:
+        except (ValidationError, Conflict, Forbidden, ProofNeeded, RateLimitExceeded) as error:
             problems = problems_of(sent, error)
         else:
             endpoint, values = home_of(view.member_id)
-            return done(sentence, endpoint, **values)
+            return flash_and_redirect(sentence, endpoint, **values)
     page = render_template(
-        "members/seat.html", form=form, ending=ending, sent=sent, seat=view, problems=problems,
+        "members/seat.html",
+        form=form,
+        ending=ending,
+        sent=sent,
+        seat=view,
+        problems=problems,
         words=members.ROLE_WORDS,
-        claims=db.read(members.claims_of_seat, act, seat_id=seat_id), kinds=members.KIND_WORDS, act=act,
+        claims=db.read(members.claims_of_seat, act, seat_id=seat_id),
+        kinds=members.KIND_WORDS,
+        act=act,
         last=db.read(lambda session, _act: members.last_manager(session, seat_id), act),
         successor=db.read(members.pending_successor, act, seat_id=seat_id),
-    )  # fmt: skip
+    )
     return page, 422 if request.method == "POST" else 200
 
 
 @route(bp, "/seats/<seat_id>/hand-over", Permission.seat_manage, methods=["GET", "POST"])
 def hand_over(seat_id: str) -> ResponseReturnValue:
     """Hand a seat over to a colleague, who is invited."""
-    act = current_act()
+    act = current_actor()
     view = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, view.member_id)
     form = HandOverForm().binds(HAND_OVER, seat_id)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             sent = db.run(
@@ -151,24 +169,24 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
             )
         except NotFound:
             raise
-        except Refused as error:
+        except PortalError as error:
             problems = problems_of(form, error)
         else:
             endpoint, values = home_of(view.member_id)
-            sentence = say(
+            sentence = msg(
                 "%(email)s is invited. The seat ends when the invitation is accepted.", email=sent.email
             )
-            return done(sentence, endpoint, **values)
+            return flash_and_redirect(sentence, endpoint, **values)
     page = render_template(
         "members/hand_over.html", form=form, seat=view, problems=problems, words=members.ROLE_WORDS
     )
     return page, 422 if request.method == "POST" else 200
 
 
-def _manage(form: SeatForm | EndForm, seat_id: str) -> Sentence:
+def _manage(form: SeatForm | EndForm, seat_id: str) -> LazyMessage:
     act = form.prove()
     if isinstance(form, EndForm):
         db.run(members.end_seat, act, seat_id=seat_id)
-        return say("The seat has ended.")
+        return msg("The seat has ended.")
     db.run(members.grant_roles, act, seat_id=seat_id, roles=form.roles.roles, title=form.title)
-    return say("The seat has been changed.")
+    return msg("The seat has been changed.")

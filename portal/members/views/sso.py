@@ -8,8 +8,15 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, Invalid, Problem, ProofNeeded, Refused, TooMany
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import (
+    Conflict,
+    FieldError,
+    PortalError,
+    ProofNeeded,
+    RateLimitExceeded,
+    ValidationError,
+)
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.views.base import keep_problems
@@ -18,17 +25,21 @@ from portal.members import service as members
 from portal.members.forms.registry import ProviderForm, SwitchForm
 from portal.members.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.forms import Form
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 
 def _member(member_id: str | None) -> members.MemberView | None:
-    return db.read(members.get_member, current_act(), member_id=member_id) if member_id else None
+    return db.read(members.get_member, current_actor(), member_id=member_id) if member_id else None
 
 
-def _problems(form: Form, error: Refused) -> tuple[Problem, ...]:
-    return keep_problems(form, error) if isinstance(error, Invalid) else (Problem("", error.sentence),)
+def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
+    return (
+        keep_problems(form, error)
+        if isinstance(error, ValidationError)
+        else (FieldError("", error.sentence),)
+    )
 
 
 # --- of a member, of the association --------------------------------------------------------------
@@ -47,12 +58,13 @@ def association_sign_in() -> ResponseReturnValue:
 
 
 def _list(member_id: str | None) -> ResponseReturnValue:
-    act = current_act()
+    act = current_actor()
     return render_template(
-        "members/company_sign_in.html", member=_member(member_id),
+        "members/company_sign_in.html",
+        member=_member(member_id),
         providers=db.read(identity.providers, act, member_id=member_id),
         may_manage=act.may(Permission.provider_manage),
-    )  # fmt: skip
+    )
 
 
 @route(bp, "/members/<member_id>/sign-in/new", Permission.provider_manage, methods=["GET", "POST"])
@@ -70,22 +82,29 @@ def new_association_provider() -> ResponseReturnValue:
 def _new(member_id: str | None) -> ResponseReturnValue:
     member = _member(member_id)
     form = ProviderForm(max_age=12).binds("provider", member_id)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             added = db.run(
-                identity.add_provider, form.prove(), member_id=member_id, issuer=form.issuer.data or "",
-                setup=setup(), **form.values,
-            )  # fmt: skip
-        except (Invalid, Conflict, ProofNeeded, TooMany) as error:
+                identity.add_provider,
+                form.prove(),
+                member_id=member_id,
+                issuer=form.issuer.data or "",
+                setup=setup(),
+                **form.values,
+            )
+        except (ValidationError, Conflict, ProofNeeded, RateLimitExceeded) as error:
             problems = _problems(form, error)
         else:
-            sentence = say("The provider has been entered. Ask it now whether everything fits.")
-            return done(sentence, "members.provider", provider_id=added.id)
+            sentence = msg("The provider has been entered. Ask it now whether everything fits.")
+            return flash_and_redirect(sentence, "members.provider", provider_id=added.id)
     page = render_template(
-        "members/new_provider.html", form=form, member=member, problems=problems,
+        "members/new_provider.html",
+        form=form,
+        member=member,
+        problems=problems,
         loopback=setup().reach.loopback,
-    )  # fmt: skip
+    )
     return page, 422 if request.method == "POST" else 200
 
 
@@ -95,10 +114,10 @@ def _new(member_id: str | None) -> ResponseReturnValue:
 @route(bp, "/oidc-providers/<provider_id>", Permission.provider_read, methods=["GET", "POST"])
 def provider(provider_id: str) -> ResponseReturnValue:
     """One provider: what is registered with it, what it says of itself, and changes."""
-    view = db.read(identity.provider, current_act(), provider_id=provider_id)
+    view = db.read(identity.provider, current_actor(), provider_id=provider_id)
     what = request.form.get("do", "save")
     asked = (
-        identity.ask_provider(current_act(), provider_id=provider_id, setup=setup())
+        identity.ask_provider(current_actor(), provider_id=provider_id, setup=setup())
         if what == "ask"
         else None
     )
@@ -110,30 +129,34 @@ def provider(provider_id: str) -> ResponseReturnValue:
         return _page(view, sent, status=422)
     try:
         sentence = _carried_out(sent, provider_id, what)
-    except (Invalid, Conflict, ProofNeeded, TooMany) as error:
+    except (ValidationError, Conflict, ProofNeeded, RateLimitExceeded) as error:
         return _page(view, sent, problems=_problems(sent, error), status=error.status)
-    return done(sentence, "members.provider", provider_id=provider_id)
+    return flash_and_redirect(sentence, "members.provider", provider_id=provider_id)
 
 
 def _form(view: identity.ProviderView, *, given: bool) -> ProviderForm:
     hours = None if view.max_age is None else int(view.max_age.total_seconds() // 3600)
     more: dict[str, Any] = {} if given else {"formdata": None}
     return ProviderForm(
-        name=view.name, issuer=view.issuer, client_id=view.client_id, domains="\n".join(view.domains),
-        max_age=hours, **more,
-    ).binds(view.id)  # fmt: skip
+        name=view.name,
+        issuer=view.issuer,
+        client_id=view.client_id,
+        domains="\n".join(view.domains),
+        max_age=hours,
+        **more,
+    ).binds(view.id)
 
 
-def _carried_out(form: ProviderForm | SwitchForm, provider_id: str, what: str) -> Sentence:
+def _carried_out(form: ProviderForm | SwitchForm, provider_id: str, what: str) -> LazyMessage:
     act = form.prove()
     if isinstance(form, ProviderForm):
         db.run(identity.change_provider, act, provider_id=provider_id, setup=setup(), **form.values)
-        return say("The provider has been changed.")
+        return msg("The provider has been changed.")
     if what == "enable":
         db.run(identity.enable_provider, act, provider_id=provider_id)
-        return say("The provider is in use again.")
+        return msg("The provider is in use again.")
     db.run(identity.disable_provider, act, provider_id=provider_id)
-    return say("The provider is out of use; who had signed in with it is signed out and told by mail.")
+    return msg("The provider is out of use; who had signed in with it is signed out and told by mail.")
 
 
 def _page(
@@ -141,13 +164,18 @@ def _page(
     form: ProviderForm | SwitchForm,
     *,
     asked: identity.Asked | None = None,
-    problems: tuple[Problem, ...] = (),
+    problems: tuple[FieldError, ...] = (),
     status: int = 200,
 ) -> ResponseReturnValue:
     page = render_template(
-        "members/provider.html", provider=view, member=_member(view.member_id), asked=asked,
+        "members/provider.html",
+        provider=view,
+        member=_member(view.member_id),
+        asked=asked,
         problems=problems,
-        form=form if isinstance(form, ProviderForm) else _form(view, given=False), sent=form,
-        redirect_uri=setup().redirect_uri(view.id), may_manage=current_act().may(Permission.provider_manage),
-    )  # fmt: skip
+        form=form if isinstance(form, ProviderForm) else _form(view, given=False),
+        sent=form,
+        redirect_uri=setup().redirect_uri(view.id),
+        may_manage=current_actor().may(Permission.provider_manage),
+    )
     return page, status

@@ -17,15 +17,15 @@ from pathlib import Path
 from typing import Any, Final
 from zipfile import ZIP_DEFLATED, ZIP_STORED, BadZipFile, ZipFile
 
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 
 FORMAT: Final = "rensho/backup/1"
 MANIFEST: Final = "manifest.json"
 _PART: Final = 1 << 20
 
 
-class BadBackup(Refused):
+class BadBackup(PortalError):
     """The file is no backup, or not whole any more."""
 
 
@@ -106,22 +106,22 @@ def opened(path: Path) -> Iterator[Reader]:
     try:
         archive = ZipFile(path)
     except BadZipFile as error:
-        raise BadBackup(say("%(path)s is no backup of this portal, or was cut short.", path=path)) from error
+        raise BadBackup(msg("%(path)s is no backup of this portal, or was cut short.", path=path)) from error
     with archive:
         try:
             manifest = json.loads(archive.read(MANIFEST))
             if manifest["format"] != FORMAT:
                 raise BadBackup(
-                    say("The backup is of a newer portal (%(format)s); use that.", format=manifest["format"])
+                    msg("The backup is of a newer portal (%(format)s); use that.", format=manifest["format"])
                 )
             parts = dict(manifest["parts"])
         except (KeyError, TypeError, ValueError, BadZipFile) as error:
             raise BadBackup(
-                say("%(path)s is no backup of this portal, or was cut short.", path=path)
+                msg("%(path)s is no backup of this portal, or was cut short.", path=path)
             ) from error
         for name, digest in parts.items():
             if _digest(archive, name) != digest:
-                raise BadBackup(say("The backup is damaged: %(part)s is not what was written.", part=name))
+                raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part=name))
         yield Reader(archive, manifest)
 
 

@@ -16,9 +16,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.lib.storage.store import FileStore
 from portal.ops.backup import dump, key_encryption
 from portal.ops.backup.archive import Writer, written
@@ -35,7 +35,7 @@ class Written:
     missing: tuple[str, ...]
 
 
-def write(path: Path, act: Act, *, house: House, passphrase: str | None = None) -> Written:
+def write(path: Path, act: Actor, *, house: Installation, passphrase: str | None = None) -> Written:
     """Write the backup to *path*; the keys are in it only with a *passphrase*, which seals them.
 
     Nothing is at *path* (or what was there before) unless all went well. Raises `Refused`, `OSError`.
@@ -69,14 +69,15 @@ def write(path: Path, act: Act, *, house: House, passphrase: str | None = None) 
             "rows": rows,
             "missing": missing,
             "secret": {
-                "salt": salt.hex(), "fingerprint": key_encryption.fingerprint(house.settings.secret_key, salt),
+                "salt": salt.hex(),
+                "fingerprint": key_encryption.fingerprint(house.settings.secret_key, salt),
             },
-        }  # fmt: skip
+        }
     files = len(kept | must) - len(missing) + len(passing - gone)
     return Written(entries, sum(rows.values()), files, missing)
 
 
-def _keys(house: House, checkpoint: str) -> dict[str, bytes]:
+def _keys(house: Installation, checkpoint: str) -> dict[str, bytes]:
     """The folder of the keys; what it remembers of the log is what the backup holds of it."""
     found = {path.name: path.read_bytes() for path in house.settings.keys_dir.iterdir() if path.is_file()}
     return found | {"checkpoint.last": checkpoint.encode(), "secret": house.settings.secret_key.encode()}

@@ -10,9 +10,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.storage.backend import OutOfReach
 from portal.lib.storage.store import FileStore
 
@@ -27,7 +27,7 @@ def columns(where: Mapping[str, str]) -> Iterator[sa.Column[object]]:
         yield from (column for column in table.columns if column.info == where)
 
 
-def named(session: Session, _act: Act, *, where: Mapping[str, str]) -> frozenset[str]:
+def named(session: Session, _act: Actor, *, where: Mapping[str, str]) -> frozenset[str]:
     """The digests that these columns name; some of JSON are of a text and no file."""
     return frozenset(_found(session, columns(where), _DIGEST))
 
@@ -51,7 +51,7 @@ def _found(session: Session, among: Iterable[sa.Column[object]], what: re.Patter
             yield from what.findall(text)
 
 
-def check(digests: Iterable[str], files: FileStore) -> list[tuple[bool, Sentence]]:
+def check(digests: Iterable[str], files: FileStore) -> list[tuple[bool, LazyMessage]]:
     """What ``rensho doctor`` says after reading all of these files: each finding with whether it is good.
 
     Not within a transaction: it may take hours.
@@ -61,7 +61,7 @@ def check(digests: Iterable[str], files: FileStore) -> list[tuple[bool, Sentence
         try:
             files.get(digest)
         except NotFound as error:
-            bad.append((False, say("%(digest)s: %(reason)s", digest=digest, reason=error.sentence)))
+            bad.append((False, msg("%(digest)s: %(reason)s", digest=digest, reason=error.sentence)))
         except OutOfReach as error:
             return [(False, error.sentence)]
-    return bad or [(True, say("Every registered file is there and has its digest."))]
+    return bad or [(True, msg("Every registered file is there and has its digest."))]

@@ -12,8 +12,8 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
-from portal.core.errors import Refused
-from portal.core.i18n.messages import say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 
 LEAST: Final = 12
 """Characters of a passphrase."""
@@ -27,19 +27,19 @@ _ABOUT: Final = b"rensho/backup/1 keys"
 def seal(files: Mapping[str, bytes], passphrase: str) -> bytes:
     """*files* by name, as they can be opened with *passphrase* alone: salt, nonce, what is sealed."""
     if len(passphrase) < LEAST:
-        raise Refused(say("The passphrase for the keys needs at least %(n)s characters.", n=LEAST))
+        raise PortalError(msg("The passphrase for the keys needs at least %(n)s characters.", n=LEAST))
     salt, nonce = os.urandom(_SALT), os.urandom(_NONCE)
     plain = json.dumps({name: b64encode(data).decode() for name, data in files.items()}).encode()
     return salt + nonce + ChaCha20Poly1305(_key(passphrase, salt)).encrypt(nonce, plain, _ABOUT)
 
 
 def unseal(data: bytes, passphrase: str) -> dict[str, bytes]:
-    """What `seal` was given. Raises `Refused` for another passphrase."""
+    """What `seal` was given. Raises `PortalError` for another passphrase."""
     salt, nonce, rest = data[:_SALT], data[_SALT : _SALT + _NONCE], data[_SALT + _NONCE :]
     try:
         plain = ChaCha20Poly1305(_key(passphrase, salt)).decrypt(nonce, rest, _ABOUT)
     except InvalidTag as error:
-        raise Refused(say("This is not the passphrase with which the keys were sealed.")) from error
+        raise PortalError(msg("This is not the passphrase with which the keys were sealed.")) from error
     return {name: b64decode(value) for name, value in json.loads(plain).items()}
 
 

@@ -13,32 +13,32 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.ids import new_id
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 
 PUT_BACK: Final = "backup:installation:restored"
 
 
-def installation(session: Session, act: Act, *, house: House) -> str:
+def installation(session: Session, act: Actor, *, house: Installation) -> str:
     """The name of this installation, the same on all its nodes."""
     put_back = log.entries(session, act, kind=PUT_BACK, limit=1)
     return put_back[0].subject if put_back else house.log_key.first.vkey
 
 
-def may_sweep(act: Act, *, house: House) -> bool:
+def may_sweep(act: Actor, *, house: Installation) -> bool:
     """Whether this installation is the one that clears away among its files. Raises `OutOfReach`."""
     name = db.read(installation, act, house=house)
     own = [store.is_swept_by(name) for store in (house.files, house.passing)]  # both get their mark
     return all(own)
 
 
-def has_files(house: House) -> bool:
+def has_files(house: Installation) -> bool:
     """Whether there is anything yet where the files are."""
     return any(next(store.place.names(), None) for store in (house.files, house.passing))
 
 
-def begin(act: Act, *, house: House, made_at: str, others: bool) -> bool:
+def begin(act: Actor, *, house: Installation, made_at: str, others: bool) -> bool:
     """Give the installation that was just put back a name of its own; whether it may sweep.
 
     *others*: there were files already. Those are left to the installation that the backup is of, until

@@ -14,10 +14,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import integrity, log
 from portal.audit.signed_note import NoteError, open_checkpoint
-from portal.core.actor import Act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import Sentence, say
-from portal.letters.installation import House, open_house
+from portal.core.actor import Actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.letters.installation import Installation, open_house
 from portal.letters.seal.signer import BadSealKey
 from portal.letters.verification import register_check
 from portal.ops.backup import dump, key_encryption, ownership
@@ -40,26 +40,26 @@ class Restored:
     may_sweep: bool
 
 
-class Unsound(Refused):
+class Unsound(PortalError):
     """What was put back does not hold together; it was taken away again."""
 
-    def __init__(self, problems: list[Sentence]) -> None:
+    def __init__(self, problems: list[LazyMessage]) -> None:
         self.problems = problems
-        super().__init__(say("The backup does not hold together, and nothing of it was kept:"))
+        super().__init__(msg("The backup does not hold together, and nothing of it was kept:"))
 
 
 def restore(
-    path: Path, act: Act, *, house: House, passphrase: str | None = None, newest: str | None = None
+    path: Path, act: Actor, *, house: Installation, passphrase: str | None = None, newest: str | None = None
 ) -> Restored:
     """Put the backup at *path* into this installation, whose database must be empty.
 
     *passphrase* opens the backup's keys, where this installation does not have them. *newest* is a
-    checkpoint of the log that somebody kept: an older database is refused. Raises `Refused`, `OSError`.
+    checkpoint of the log that somebody kept: an older database is refused. Raises `PortalError`, `OSError`.
     """
     database = db.current()
     if full := dump.filled(database):
-        raise Refused(
-            say(
+        raise PortalError(
+            msg(
                 "This installation is in use (%(tables)s …). A backup is only put back into an empty one: "
                 "give another folder (RENSHO_DATA) or database (DATABASE_URL).",
                 tables=", ".join(full[:3]),
@@ -92,7 +92,7 @@ def restore(
 # --- keys -----------------------------------------------------------------------------------------
 
 
-def _with_keys(house: House, backup: Reader, passphrase: str | None) -> House:
+def _with_keys(house: Installation, backup: Reader, passphrase: str | None) -> Installation:
     """The house with the keys that the backup's log was signed with: those here, or those of the backup."""
     if backup.manifest["log"]["key"] in {one.vkey for one in house.log_key.verifiers}:
         _refuse_another_secret(house.settings.secrets, backup)
@@ -104,30 +104,30 @@ def _refuse_another_secret(here: Iterable[str], backup: Reader) -> None:
     secret = backup.manifest["secret"]
     salt = bytes.fromhex(secret["salt"])
     if secret["fingerprint"] not in {key_encryption.fingerprint(one, salt) for one in here}:
-        raise Refused(
-            say(
+        raise PortalError(
+            msg(
                 "The backup was made with another secret than this installation has: second factors cannot "
                 "be checked with it. Set RENSHO_SECRET_KEY as it was, or put back the file keys/secret."
             )
         )
 
 
-def _reopened(house: House, backup: Reader, passphrase: str | None) -> House:
+def _reopened(house: Installation, backup: Reader, passphrase: str | None) -> Installation:
     folder = house.settings.keys_dir
     if house.log_key.memory.exists():
-        raise Refused(
-            say("The keys in %(folder)s have signed another log. Give another RENSHO_DATA.", folder=folder)
+        raise PortalError(
+            msg("The keys in %(folder)s have signed another log. Give another RENSHO_DATA.", folder=folder)
         )
     if "keys" not in backup.manifest["parts"]:
-        raise Refused(
-            say(
+        raise PortalError(
+            msg(
                 "The backup holds no keys, and the log can only go on with its own. Put the folder keys of "
                 "the old installation in the place of %(folder)s first.",
                 folder=folder,
             )
         )
     if passphrase is None:
-        raise Refused(say("The backup holds the keys too; give their passphrase with --keys."))
+        raise PortalError(msg("The backup holds the keys too; give their passphrase with --keys."))
     keys = key_encryption.unseal(backup.data("keys"), passphrase)
     own = _text(folder / "secret") == house.settings.secret_key  # made here, not set from outside
     secret = keys["secret"].decode() if own else house.settings.secret_key
@@ -140,9 +140,9 @@ def _reopened(house: House, backup: Reader, passphrase: str | None) -> House:
     try:
         found = open_house(replace(house.settings, secret_key=secret))
     except (NoteError, BadSealKey) as error:
-        raise Refused(error.sentence) from error
+        raise PortalError(error.sentence) from error
     if found.log_key.vkey != backup.manifest["log"]["key"]:
-        raise BadBackup(say("The backup is damaged: %(part)s is not what was written.", part="keys"))
+        raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part="keys"))
     return found
 
 
@@ -158,7 +158,7 @@ def _write(path: Path, data: bytes) -> None:
         os.fsync(file.fileno())
 
 
-def _refuse_an_older_log(house: House, manifest: Mapping[str, Any], newest: str | None) -> None:
+def _refuse_an_older_log(house: Installation, manifest: Mapping[str, Any], newest: str | None) -> None:
     """Refuse before anything is written what could never be signed on: `portal.audit.log.Inconsistent`."""
     key = house.log_key
     try:
@@ -169,11 +169,11 @@ def _refuse_an_older_log(house: House, manifest: Mapping[str, Any], newest: str 
                 key.remember(newest)  # from now on, whatever is put back
                 last = given
     except NoteError as error:
-        raise Refused(error.sentence) from error
+        raise PortalError(error.sentence) from error
     entries = manifest["log"]["entries"]
     if last is not None and last.size > entries:
         raise log.Inconsistent(
-            say(
+            msg(
                 "The backup has %(now)s entries of the log, but a checkpoint over %(signed)s was signed. "
                 "It is older than what was signed; take a newer backup. If there is none, read “When the "
                 "database is lost” in docs/operating.md.",
@@ -186,13 +186,13 @@ def _refuse_an_older_log(house: House, manifest: Mapping[str, Any], newest: str 
 # --- files and tables -----------------------------------------------------------------------------
 
 
-def _files(house: House, backup: Reader, folder: str) -> Iterator[str]:
+def _files(house: Installation, backup: Reader, folder: str) -> Iterator[str]:
     store = house.files if folder == "files" else house.passing
     for name in backup.names(f"{folder}/"):
         data = backup.data(f"{folder}/{name}")
         digest = store.put(data)
         if digest != f"sha256:{name}":
-            raise BadBackup(say("The backup is damaged: %(part)s is not what was written.", part=name))
+            raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part=name))
         if not store.sound(digest):  # one of the same size was there already, and is taken to be it
             store.remove(digest)
             store.put(data)
@@ -203,7 +203,7 @@ def _fill(database: db.Database, backup: Reader) -> None:
     """The tables as they were when the backup was made, filled, and brought to what they are now."""
     revision = backup.manifest["revision"]
     if not db.is_known(revision):
-        raise Refused(say("The backup is of a newer portal (%(format)s); use that.", format=revision))
+        raise PortalError(msg("The backup is of a newer portal (%(format)s); use that.", format=revision))
     if db.revision_of(database) not in {None, revision}:
         db.migrate(database, "base", down=True)
     db.migrate(database, revision)
@@ -214,13 +214,13 @@ def _fill(database: db.Database, backup: Reader) -> None:
 
 
 def _problems(
-    session: Session, act: Act, *, house: House, manifest: Mapping[str, Any], files: frozenset[str]
-) -> list[Sentence]:
+    session: Session, act: Actor, *, house: Installation, manifest: Mapping[str, Any], files: frozenset[str]
+) -> list[LazyMessage]:
     """What is wrong with the log, the register of letters, or the files that rows name."""
     problems = list(integrity.check(session, house.log_key).problems)
     if log.root(session).hex() != manifest["log"]["root"]:
-        problems.append(say("The log has another root than when the backup was made."))
+        problems.append(msg("The log has another root than when the backup was made."))
     problems += register_check.problems(session, act)
     for digest in sorted(in_columns(session) - files - frozenset(manifest["missing"])):
-        problems.append(say("The backup lacks the file %(digest)s.", digest=digest))
+        problems.append(msg("The backup lacks the file %(digest)s.", digest=digest))
     return problems

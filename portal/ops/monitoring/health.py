@@ -18,11 +18,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, system_act
-from portal.core.errors import Refused
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor, system_actor
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.lib.storage.backend import OutOfReach
 from portal.signoffs import metrics as votes
 
@@ -42,7 +42,7 @@ class Finding:
 
     name: str
     good: bool
-    sentence: Sentence
+    sentence: LazyMessage
 
 
 @dataclass(frozen=True)
@@ -50,36 +50,36 @@ class Check:
     """One question; ``ask`` answers what is wrong, or None, and ``well`` is said where nothing is."""
 
     name: str
-    ask: Callable[[House, Act], Sentence | None]
-    well: Sentence
+    ask: Callable[[Installation, Actor], LazyMessage | None]
+    well: LazyMessage
 
-    def find(self, house: House, at: datetime) -> Finding:
+    def find(self, house: Installation, at: datetime) -> Finding:
         """The finding at *at* (UTC). Whatever goes wrong in asking is one, told without its details."""
         try:
-            problem = self.ask(house, system_act(at))
-        except (Refused, OutOfReach) as error:
+            problem = self.ask(house, system_actor(at))
+        except (PortalError, OutOfReach) as error:
             problem = error.sentence
         except Exception as error:  # noqa: BLE001 - a check that breaks has found something
             # The error's own text may hold what stands in the database, or the password of its address.
             kind = type(error).__name__
-            problem = say("The check “%(name)s” could not be made (%(reason)s).", name=self.name, reason=kind)
+            problem = msg("The check “%(name)s” could not be made (%(reason)s).", name=self.name, reason=kind)
         return Finding(self.name, problem is None, problem or self.well)
 
 
-def _database(_house: House, act: Act) -> Sentence | None:
+def _database(_house: Installation, act: Actor) -> LazyMessage | None:
     db.read(lambda session, _act: db.clock(session), act)
     if db.current().lacks_standby:
-        return say("The database’s synchronous standby does not answer. Until it does, nothing is saved.")
+        return msg("The database’s synchronous standby does not answer. Until it does, nothing is saved.")
     return None
 
 
-def _migrations(_house: House, _act: Act) -> Sentence | None:
+def _migrations(_house: Installation, _act: Actor) -> LazyMessage | None:
     if db.is_behind(db.current()):
-        return say("The database lacks migrations of this program. Run `rensho init`.")
+        return msg("The database lacks migrations of this program. Run `rensho init`.")
     return None
 
 
-def _files(house: House, _act: Act) -> Sentence | None:
+def _files(house: Installation, _act: Actor) -> LazyMessage | None:
     """Something is stored, read back and taken away again, unlike all else that is there."""
     data = f"rensho: can this be kept? {new_id()}\n".encode()
     digest = house.files.put(data)
@@ -87,50 +87,50 @@ def _files(house: House, _act: Act) -> Sentence | None:
         kept = house.files.get(digest)
     finally:
         house.files.remove(digest)
-    return None if kept == data else say("The file store does not give back what it was given.")
+    return None if kept == data else msg("The file store does not give back what it was given.")
 
 
-def _seal(house: House, act: Act) -> Sentence | None:
+def _seal(house: Installation, act: Actor) -> LazyMessage | None:
     problem = house.sealer.problem(act.at)
     if problem is not None:
         return problem
     deadline = db.read(votes.last_deadline, act)
     if deadline is not None and house.sealer.not_after < deadline:
-        return say("The seal’s certificate ends before the last open vote does. Set a new one in time.")
+        return msg("The seal’s certificate ends before the last open vote does. Set a new one in time.")
     return None
 
 
-def _clock(_house: House, act: Act) -> Sentence | None:
+def _clock(_house: Installation, act: Actor) -> LazyMessage | None:
     """Compared with the database's clock, if that is another one, and with the time of the last entry."""
 
-    def times(session: Session, act: Act) -> tuple[datetime | None, datetime | None]:
+    def times(session: Session, act: Actor) -> tuple[datetime | None, datetime | None]:
         last = log.open_entries(session, act, limit=1)
         return db.clock(session), last[0].at if last else None
 
     there, last = db.read(times, act)
     if there is not None and abs(there - act.at) > CLOCK:
-        return say("The clocks of this machine and of the database differ by more than a minute.")
+        return msg("The clocks of this machine and of the database differ by more than a minute.")
     if last is not None and last - act.at > CLOCK:
-        return say("This machine’s clock is behind the last entry of the log by more than a minute.")
+        return msg("This machine’s clock is behind the last entry of the log by more than a minute.")
     return None
 
 
-def _log(house: House, act: Act) -> None:
+def _log(house: Installation, act: Actor) -> None:
     db.read(lambda session, _act: log.require_consistent(session, house.log_key), act)
 
 
 CHECKS: Final = (
-    Check("database", _database, say("The database answers.")),
-    Check("migrations", _migrations, say("The database has all migrations of this program.")),
-    Check("files", _files, say("Files are kept and given back.")),
-    Check("seal", _seal, say("The seal can be used until the last open vote has ended.")),
-    Check("clock", _clock, say("The clock agrees with the database and the log.")),
-    Check("log", _log, say("The log continues what was signed last.")),
+    Check("database", _database, msg("The database answers.")),
+    Check("migrations", _migrations, msg("The database has all migrations of this program.")),
+    Check("files", _files, msg("Files are kept and given back.")),
+    Check("seal", _seal, msg("The seal can be used until the last open vote has ended.")),
+    Check("clock", _clock, msg("The clock agrees with the database and the log.")),
+    Check("log", _log, msg("The log continues what was signed last.")),
 )
 """In this order: where an early one fails, later ones often fail for the same reason."""
 
 
-def findings(house: House, at: datetime) -> Iterator[Finding]:
+def findings(house: Installation, at: datetime) -> Iterator[Finding]:
     """What each of `CHECKS` finds at *at* (UTC), one after the other."""
     for check in CHECKS:
         yield check.find(house, at)
@@ -139,13 +139,13 @@ def findings(house: House, at: datetime) -> Iterator[Finding]:
 class _Round:
     """The checks made once, in a thread of their own, because a database that is gone may never answer."""
 
-    def __init__(self, house: House) -> None:
+    def __init__(self, house: Installation) -> None:
         self.begun = time.monotonic()
         self.found: dict[str, bool] = {}
         self.over = threading.Event()
         threading.Thread(target=self._ask, args=(house,), name="readiness", daemon=True).start()
 
-    def _ask(self, house: House) -> None:
+    def _ask(self, house: Installation) -> None:
         try:
             for finding in findings(house, datetime.now(UTC)):
                 self.found[finding.name] = finding.good
@@ -160,7 +160,7 @@ class _Round:
 class Readiness:
     """Answers whether this process can work, in bounded time and at a bounded cost."""
 
-    def __init__(self, house: House) -> None:
+    def __init__(self, house: Installation) -> None:
         self._house = house
         self._lock = threading.Lock()
         self._round: _Round | None = None

@@ -22,8 +22,9 @@ from prometheus_client.registry import Collector
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal._compat import get_original_name
 from portal.audit import log
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.jobs import queue
 from portal.letters import metrics
 from portal.notifications import outbox
@@ -42,17 +43,24 @@ class Measures:
         os.environ["PROMETHEUS_MULTIPROC_DIR"] = str(folder)  # where the library looks
         values.ValueClass = values.MultiProcessValue()  # type: ignore[no-untyped-call]  # has no types
         self._requests = Histogram(
-            "rensho_request_seconds", "Time until the answer began to be sent.",
-            ["method", "route", "status"], buckets=_REQUEST, registry=None,
-        )  # fmt: skip
+            "rensho_request_seconds",
+            "Time until the answer began to be sent.",
+            ["method", "route", "status"],
+            buckets=_REQUEST,
+            registry=None,
+        )
         self._use_cases = Counter(
-            "rensho_use_cases", "What was carried out or refused, by outcome.",
-            ["use_case", "outcome"], registry=None,
-        )  # fmt: skip
+            "rensho_use_cases",
+            "What was carried out or refused, by outcome.",
+            ["use_case", "outcome"],
+            registry=None,
+        )
         self._violations = Counter(
-            "rensho_policy_violations", "What browsers say that the pages' security policy kept out.",
-            ["rule"], registry=None,
-        )  # fmt: skip
+            "rensho_policy_violations",
+            "What browsers say that the pages' security policy kept out.",
+            ["rule"],
+            registry=None,
+        )
 
     def request(self, method: str, route: str, status: int, seconds: float) -> None:
         """Count one request."""
@@ -95,11 +103,14 @@ def _begin(folder: Path) -> Any:
 
 
 def name_of(use_case: Callable[..., Any]) -> str:
-    """``room.file.function``; what is written within a function has that one's name."""
+    """Return the ``use_case`` label: the function's name in version 0.1, so that renames break no dashboard.
+
+    A nested function gets the name of the function around it.
+    """
     while isinstance(use_case, partial):
         use_case = use_case.func
     name = getattr(use_case, "__qualname__", type(use_case).__name__).partition(".<locals>")[0]
-    return f"{use_case.__module__.removeprefix('portal.')}.{name}"
+    return get_original_name(use_case.__module__, name).removeprefix("portal.")
 
 
 class _Stored(Collector):
@@ -115,10 +126,10 @@ class _Stored(Collector):
             well.add_metric([name], float(good))
         yield well
         if self._checks.get("database") and self._checks.get("migrations"):
-            yield from db.read(_stored, system_act(datetime.now(UTC)))
+            yield from db.read(_stored, system_actor(datetime.now(UTC)))
 
 
-def _stored(session: Session, act: Act) -> Sequence[Metric]:
+def _stored(session: Session, act: Actor) -> Sequence[Metric]:
     queues = {"jobs": queue.backlog(session, act), "mail": outbox.backlog(session, act)}
     waiting = {name: one.waiting for name, one in queues.items()}
     oldest = {name: one.oldest.total_seconds() for name, one in queues.items()}

@@ -61,8 +61,13 @@ class Watched:
         method, route = method_of(environ), route_of(environ)
         if self._measures is not None:
             self._measures.request(method, route, status, seconds)
-        facts = {"event": "request", "method": method, "route": route, "status": status,
-                 "ms": round(1000 * seconds, 1)}  # fmt: skip
+        facts = {
+            "event": "request",
+            "method": method,
+            "route": route,
+            "status": status,
+            "ms": round(1000 * seconds, 1),
+        }
         log.info("request", extra={"facts": facts})
 
 

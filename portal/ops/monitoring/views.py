@@ -13,7 +13,7 @@ from werkzeug.exceptions import HTTPException
 from portal import db
 from portal.config import Settings
 from portal.core.errors import NotFound
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.ops.monitoring import csp_reports
 from portal.ops.monitoring.health import Readiness
 from portal.web import access
@@ -44,7 +44,7 @@ def _shows(token: str) -> bool:
     return hmac.compare_digest((shown or "").encode(), token.encode())
 
 
-def init(app: Flask, house: House, measures: Measures | None) -> None:
+def init(app: Flask, house: Installation, measures: Measures | None) -> None:
     """Add the addresses for load balancers, service managers and Prometheus."""
     readiness = Readiness(house)
 
@@ -85,9 +85,12 @@ def _take_reports(app: Flask, measures: Measures | None) -> None:
                 measures.violation(one.directive)
             if told.is_new(one, now):
                 facts = {
-                    "event": "kept out", "rule": one.directive, "what": one.kept_out, "route": one.page,
+                    "event": "kept out",
+                    "rule": one.directive,
+                    "what": one.kept_out,
+                    "route": one.page,
                     "script": one.script,
-                }  # fmt: skip
+                }
                 log.warning(
                     "%s kept out %s on %s", one.directive, one.kept_out, one.page, extra={"facts": facts}
                 )

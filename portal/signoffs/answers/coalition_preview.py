@@ -8,7 +8,7 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.signoffs import tally
 from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
@@ -17,7 +17,7 @@ from portal.signoffs.rounds.coalition import Backer, Work, computed, fields, in_
 
 
 def as_it_stands(
-    session: Session, act: Act, *, view: RoundView, languages: Iterable[str]
+    session: Session, act: Actor, *, view: RoundView, languages: Iterable[str]
 ) -> Mapping[str, str]:
     """The computed paragraph by language; empty where the letter has none. Access is the caller's.
 
@@ -54,7 +54,7 @@ def _known_to(
     """The roll and the standing answers; for a reader who is shown nothing of others, its own alone."""
     if reader is None or view.visibility is not Visibility.nothing:
         lines = {line.member_id: line for line in tally.roll(session, view.id)}
-        return lines, tally.standing(session, view.id, at)
+        return lines, tally.current_signoffs(session, view.id, at)
     own = db.row(session, RollEntry, view.id, reader)
     return {reader: tally.roll_line(own)} if own else {}, tally.standing_of(session, view.id, reader, at)
 

@@ -9,14 +9,14 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
 from portal.members import service as members
 from portal.signoffs.answers.preparation import Prepared, latest, two_people
 from portal.signoffs.dto import RoundView
-from portal.signoffs.receipts.document import Shown
+from portal.signoffs.receipts.document import DisplayedDigests
 
 
 @dataclass(frozen=True)
@@ -53,7 +53,13 @@ class Asked:
 
 
 def asked(
-    session: Session, act: Act, *, view: RoundView, member_id: str, shown: Shown, signed: str | None
+    session: Session,
+    act: Actor,
+    *,
+    view: RoundView,
+    member_id: str,
+    shown: DisplayedDigests,
+    signed: str | None,
 ) -> Asked:
     """What to tell the acting person of *member_id*; *signed* is the revision its company approved last.
 
@@ -76,7 +82,7 @@ def asked(
     )
 
 
-def _since(session: Session, act: Act, view: RoundView, signed: str | None) -> Since | None:
+def _since(session: Session, act: Actor, view: RoundView, signed: str | None) -> Since | None:
     known, read_at = signed, None
     if known is None and (read := drafting.last_read(session, act, letter_id=view.letter_id)) is not None:
         known, read_at = read
@@ -88,7 +94,7 @@ def _since(session: Session, act: Act, view: RoundView, signed: str | None) -> S
     return Since(old.number, old.id, read_at, {code: redline.folded(some) for code, some in lines.items()})
 
 
-def _colleagues(session: Session, act: Act, member_id: str) -> Colleagues:
+def _colleagues(session: Session, act: Actor, member_id: str) -> Colleagues:
     def names(role: Role) -> tuple[str, ...]:
         seats = members.live_seats(session, member_id, role)
         return tuple(one.person_name for one in seats if one.person_id != act.person_id)

@@ -17,9 +17,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, Forbidden
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -35,7 +35,7 @@ from portal.signoffs.preconditions import (
     roll_line_of,
     submission_now,
 )
-from portal.signoffs.receipts.document import Shown, instant
+from portal.signoffs.receipts.document import DisplayedDigests, instant
 from portal.signoffs.seat_check import is_same_person
 
 
@@ -50,7 +50,7 @@ class Prepared:
     shown: Mapping[str, str | None]
     at: datetime
 
-    def is_about(self, shown: Shown) -> bool:
+    def is_about(self, shown: DisplayedDigests) -> bool:
         """Whether it was prepared looking at just this."""
         return dict(self.shown) == shown.as_json()
 
@@ -69,11 +69,11 @@ def content(
 
 def prepare(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     round_id: str,
     decision: Decision | str,
-    shown: Shown,
+    shown: DisplayedDigests,
     consents: Mapping[str, Any] | None = None,
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
@@ -82,20 +82,25 @@ def prepare(
 
     Raises what `acts.sign` raises for an answer that is not whole, not current, or comes too late.
     """
-    require(act, Permission.answer_prepare, member_id=act.member_id)
+    require_permission(act, Permission.answer_prepare, member_id=act.member_id)
     row = db.lock(session, Round, round_id)
     line = roll_line_of(session, act, row)
     if act.person_id is None:
-        raise Forbidden(say("An answer is prepared by a person."))
+        raise Forbidden(msg("An answer is prepared by a person."))
     decision = decision_of(decision)
     view = tally.round_view(session, row)
     require_open(view, act)
     require_current(view, submission_now(session, view.campaign_id, line.member_id), shown)
     given, objection = contents_of(session, view, decision, consents, reason, reservation)
     new = PreparedAnswer(
-        id=new_id(), round_id=round_id, member_id=line.member_id, person_id=act.person_id,
-        content=content(decision, given, reason, objection), shown=shown.as_json(), at=act.at,
-    )  # fmt: skip
+        id=new_id(),
+        round_id=round_id,
+        member_id=line.member_id,
+        person_id=act.person_id,
+        content=content(decision, given, reason, objection),
+        shown=shown.as_json(),
+        at=act.at,
+    )
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:answer:prepared", new.id, {"round": round_id})
@@ -123,14 +128,20 @@ def _view(session: Session, row: PreparedAnswer) -> Prepared:
     return Prepared(row.id, row.person_id, name, row.content, row.shown, row.at)
 
 
-def two_people(session: Session, act: Act) -> bool:
+def two_people(session: Session, act: Actor) -> bool:
     """Whether the association wants preparer and signatory to be two people."""
     found = members.find_association(session, act)
     return found is not None and bool(found.settings.get("two_people"))
 
 
 def on_what(
-    session: Session, act: Act, *, round_id: str, member_id: str, shown: Shown, says: Mapping[str, Any]
+    session: Session,
+    act: Actor,
+    *,
+    round_id: str,
+    member_id: str,
+    shown: DisplayedDigests,
+    says: Mapping[str, Any],
 ) -> dict[str, Any] | None:
     """Who prepared the answer that is signed now, for its evidence; None where nobody else did, and need not.
 
@@ -147,20 +158,20 @@ def on_what(
         return None
     if last is None or not last.is_about(shown):
         raise Conflict(
-            say(
+            msg(
                 "The association wants two people: a colleague prepares the answer to what is on this page, "
                 "then you sign it. Nobody has prepared one yet."
             )
         )
     if own:
         raise Conflict(
-            say(
+            msg(
                 "The association wants two people, and you prepared this answer yourself. "
                 "Have a colleague prepare it, or have another signatory sign it."
             )
         )
     raise Conflict(
-        say(
+        msg(
             "The association wants two people: sign the answer as %(name)s prepared it, "
             "or have it prepared anew with your changes.",
             name=last.person_name,

@@ -11,13 +11,13 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.drafting import service as drafting
 from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
@@ -48,21 +48,21 @@ from portal.signoffs.preconditions import (
     withdrawing_now,
 )
 from portal.signoffs.receipts import document as receipt_document
-from portal.signoffs.receipts.document import Shown
+from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import close_if_over, refuse_countersigning
 from portal.signoffs.rounds.frame import kept
 from portal.signoffs.seat_check import require_live_seat
 
-ANSWER_MOVED: Final = say("The association’s answer changed after you opened this page. Read it again.")
+ANSWER_MOVED: Final = msg("The association’s answer changed after you opened this page. Read it again.")
 
 
 def sign(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     round_id: str,
     decision: Decision | str,
-    shown: Shown,
+    shown: DisplayedDigests,
     key: str,
     consents: Mapping[str, Any] | None = None,
     reason: str = "",
@@ -74,12 +74,12 @@ def sign(
     *key* is the form's own (the same form sent twice gives the same receipt). *consents* are for an
     approval, *reservation* (``section_id``, ``text``) for one with a reservation, *reason* for a decline.
 
-    Raises `NotFound` for a member that is not on the roll, `Stale` where what was shown has moved or the
-    form has placed another answer before, `Conflict` where the round takes no acts any more, `Invalid` for
+    Raises `NotFound` for a member that is not on the roll, `StaleDataError` where what was shown has moved or the
+    form has placed another answer before, `Conflict` where the round takes no acts any more, `ValidationError` for
     what is missing in the form.
     """
     about = receipt_document.about(round_id, shown)
-    require(act, Permission.signoff_place, member_id=act.member_id, about=about)
+    require_permission(act, Permission.signoff_place, member_id=act.member_id, about=about)
     # An answer depends on no other member's: members sign side by side, and whoever counts waits for all.
     row = db.share(session, Round, round_id)
     line = roll_line_of(session, act, row)
@@ -96,13 +96,27 @@ def sign(
     given, objection = contents_of(session, view, decision, consents, reason, reservation)
     reason = reason if decision is Decision.decline else ""  # typed before the person thought again
     prepared = preparation.on_what(
-        session, act, round_id=round_id, member_id=line.member_id, shown=shown,
+        session,
+        act,
+        round_id=round_id,
+        member_id=line.member_id,
+        shown=shown,
         says=preparation.content(decision, given, reason, objection),
-    )  # fmt: skip
+    )
     return place(
-        session, act, view=view, line=line, decision=decision, given=given, reason=reason, prepared=prepared,
-        objection=objection, submission=submission, key=key, authority=authority,
-    )  # fmt: skip
+        session,
+        act,
+        view=view,
+        line=line,
+        decision=decision,
+        given=given,
+        reason=reason,
+        prepared=prepared,
+        objection=objection,
+        submission=submission,
+        key=key,
+        authority=authority,
+    )
 
 
 def _require_same(
@@ -126,24 +140,24 @@ def _require_same(
         placed.decision, placed.consents, placed.act["reason"], placed.act["reservation"]
     )
     if now != then:
-        raise Stale(
-            say("This form was sent before with another answer, which was placed. Is it wrong? Answer anew.")
+        raise StaleDataError(
+            msg("This form was sent before with another answer, which was placed. Is it wrong? Answer anew.")
         )
 
 
 def withdraw(
-    session: Session, act: Act, *, round_id: str, key: str, reason: str = "", shown: str | None = None
+    session: Session, act: Actor, *, round_id: str, key: str, reason: str = "", shown: str | None = None
 ) -> ReceiptView:
     """Take back what stands.
 
     A carried letter may lose its quorum by it: then it goes back to drafting, and the officers'
     signatures on it are void. Once the letter has its number it stays as it is: the register says from then
     on that the company withdrew, and staff is asked for a supplement. *shown* is which of these a page has
-    told (`answering.Withdrawing`); None: no page did. Raises `Stale` where it is another one by now,
+    told (`answering.Withdrawing`); None: no page did. Raises `StaleDataError` where it is another one by now,
     `Conflict` where nothing stands.
     """
-    about = about_of(round_id) if shown is None else about_of(round_id, shown)
-    require(act, Permission.signoff_withdraw, member_id=act.member_id, about=about)
+    about = step_up_binding(round_id) if shown is None else step_up_binding(round_id, shown)
+    require_permission(act, Permission.signoff_withdraw, member_id=act.member_id, about=about)
     row = db.lock(session, Round, round_id)
     line = roll_line_of(session, act, row)
     repeated = placed_by(session, line, key)
@@ -151,29 +165,44 @@ def withdraw(
         return repeated
     authority = require_live_seat(session, act, Permission.signoff_withdraw)
     if reason.strip() and (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise Invalid([Problem("reason", wrong)])
+        raise ValidationError([FieldError("reason", wrong)])
     close_if_over(session, act, row)
     view = tally.round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
-        raise Conflict(say("This vote is over without a result; there is nothing to withdraw from."))
+        raise Conflict(msg("This vote is over without a result; there is nothing to withdraw from."))
     stand = tally.answers(session, round_id).get(line.member_id)
     if stand is None:
-        raise Conflict(say("Your company has no answer in this vote that could be withdrawn."))
+        raise Conflict(msg("Your company has no answer in this vote that could be withdrawn."))
     if shown is not None and shown != withdrawing_now(view, act.at):
-        raise Stale(WITHDRAWING_MOVED)
+        raise StaleDataError(WITHDRAWING_MOVED)
     issued = row.frozen_at is not None
     if issued:
         _require_signed(session, act, row, stand)
     submission = Submission(stand.submission_id, stand.submission_digest, stand.works)
     new = place(
-        session, act, view=view, line=line, decision=Decision.withdraw, given=None, reason=reason,
-        objection=None, submission=submission, key=key, authority=authority, after_number=issued,
-    )  # fmt: skip
+        session,
+        act,
+        view=view,
+        line=line,
+        decision=Decision.withdraw,
+        given=None,
+        reason=reason,
+        objection=None,
+        submission=submission,
+        key=key,
+        authority=authority,
+        after_number=issued,
+    )
     if issued:
         emails.to_staff(
-            session, act, template="signoffs/withdrawn", round_=view, roles=(Role.case_manager,),
-            about=new.signoff.id, context={"who": dict(line.names), "reason": reason.strip()},
-        )  # fmt: skip
+            session,
+            act,
+            template="signoffs/withdrawn",
+            round_=view,
+            roles=(Role.case_manager,),
+            about=new.signoff.id,
+            context={"who": dict(line.names), "reason": reason.strip()},
+        )
         return new
     part = view.countersigning
     if part is None or part.state == "refused":
@@ -183,36 +212,36 @@ def withdraw(
     return new
 
 
-def _require_signed(session: Session, act: Act, row: Round, stand: SignoffView) -> None:
+def _require_signed(session: Session, act: Actor, row: Round, stand: SignoffView) -> None:
     """Stop where the company is not behind the letter that has its number, or not any more."""
     if any(one.member_id == stand.member_id for one in tally.withdrawn_since(session, row.id)):
-        raise Conflict(say("Your company has withdrawn from this letter already."))
-    if stand not in tally.signed(row.rule, tally.standing(session, row.id, act.at)):
-        raise Conflict(say("Your company is not behind this letter; there is nothing to withdraw."))
+        raise Conflict(msg("Your company has withdrawn from this letter already."))
+    if stand not in tally.signed(row.rule, tally.current_signoffs(session, row.id, act.at)):
+        raise Conflict(msg("Your company is not behind this letter; there is nothing to withdraw."))
 
 
 # --- reservations ---------------------------------------------------------------------------------
 
 
 def answer_reservation(
-    session: Session, act: Act, *, reservation_id: str, answer: str, round_id: str | None = None
+    session: Session, act: Actor, *, reservation_id: str, answer: str, round_id: str | None = None
 ) -> ReservationView:
     """Staff's answer to an objection; a later one replaces it until the member lifts the reservation.
 
     With *round_id*, `NotFound` for a reservation of another round.
     """
-    require(act, Permission.reservation_answer)
+    require_permission(act, Permission.reservation_answer)
     reservation, signoff = _locked_reservation(session, reservation_id, round_id)
     row = session.get_one(Round, signoff.round_id)
     close_if_over(session, act, row)
     view = tally.round_view(session, row)
     if not view.settles:
-        raise Conflict(say("This vote is over; the reservation stands as it is."))
+        raise Conflict(msg("This vote is over; the reservation stands as it is."))
     wrong = check_text(" ".join(answer.split()), MAX_REASON)
     if wrong is not None:
-        raise Invalid([Problem("answer", wrong)])
-    reservation.state = move(
-        RESERVATION_MOVES, reservation.state, ReservationState.answered, say("The reservation")
+        raise ValidationError([FieldError("answer", wrong)])
+    reservation.state = transition(
+        RESERVATION_MOVES, reservation.state, ReservationState.answered, msg("The reservation")
     )
     reservation.answer, reservation.answered_at, reservation.answered_by = (
         answer.strip(),
@@ -234,29 +263,29 @@ def answer_reservation(
 
 
 def lift_reservation(
-    session: Session, act: Act, *, reservation_id: str, shown: str, round_id: str | None = None
+    session: Session, act: Actor, *, reservation_id: str, shown: str, round_id: str | None = None
 ) -> ReservationView:
     """The member is content: its approval counts without the reservation from now on.
 
     *shown* is the digest (`ReservationView.digest`) of the objection and the answer that were on the
-    screen. Raises `Stale` where staff has answered (anew) since, `Conflict` where it no longer stands,
+    screen. Raises `StaleDataError` where staff has answered (anew) since, `Conflict` where it no longer stands,
     with *round_id* `NotFound` for a reservation of another round.
     """
-    about = about_of(reservation_id, shown)
-    require(act, Permission.reservation_lift, about=about)
+    about = step_up_binding(reservation_id, shown)
+    require_permission(act, Permission.reservation_lift, about=about)
     reservation, signoff = _locked_reservation(session, reservation_id, round_id)
-    require(act, Permission.reservation_lift, member_id=signoff.member_id, about=about)
+    require_permission(act, Permission.reservation_lift, member_id=signoff.member_id, about=about)
     require_live_seat(session, act, Permission.reservation_lift)
     row = session.get_one(Round, signoff.round_id)
     close_if_over(session, act, row)
     if not tally.round_view(session, row).settles:
-        raise Conflict(say("This vote is over; the reservation stands as it is."))
+        raise Conflict(msg("This vote is over; the reservation stands as it is."))
     stand = tally.answers(session, signoff.round_id).get(signoff.member_id)
     if stand is None or stand.id != signoff.id:
-        raise Conflict(say("Your company has answered anew since; this reservation no longer stands."))
-    lifted = move(RESERVATION_MOVES, reservation.state, ReservationState.lifted, say("The reservation"))
+        raise Conflict(msg("Your company has answered anew since; this reservation no longer stands."))
+    lifted = transition(RESERVATION_MOVES, reservation.state, ReservationState.lifted, msg("The reservation"))
     if shown != tally.reservation_view(reservation).digest:
-        raise Stale(ANSWER_MOVED)
+        raise StaleDataError(ANSWER_MOVED)
     reservation.state = lifted
     reservation.lifted_at, reservation.lifted_by = act.at, act.person_id
     session.flush()
@@ -285,7 +314,7 @@ def _locked_reservation(
 def placed_by(session: Session, line: RollEntry, key: str) -> ReceiptView | None:
     """The receipt of the act that this very form placed before, if it did (for this room)."""
     if not 8 <= len(key) <= 64:
-        raise Invalid([Problem("key", say("Load the page again and send the form once more."))])
+        raise ValidationError([FieldError("key", msg("Load the page again and send the form once more."))])
     row = db.first(_of_form(session, line.round_id, line.member_id, key))
     return None if row is None else receipt_of(session, row)
 
@@ -305,7 +334,7 @@ def _last_sequence(round_id: str, member_id: str) -> sa.Executable:
 
 def place(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     view: RoundView,
     line: RollEntry,
@@ -332,8 +361,13 @@ def place(
         signoff_id=signoff_id,
         salt=secrets.token_hex(16),
         round_={
-            "id": view.id, "number": view.number, "letter": view.letter_id, "subject": dict(view.subject),
-            "revision": view.revision_number, "rule": view.rule_digest, "roll": view.roll_digest,
+            "id": view.id,
+            "number": view.number,
+            "letter": view.letter_id,
+            "subject": dict(view.subject),
+            "revision": view.revision_number,
+            "rule": view.rule_digest,
+            "roll": view.roll_digest,
         },
         member={"id": line.member_id, "names": dict(line.names)},
         sequence=sequence,
@@ -348,13 +382,23 @@ def place(
         prepared=prepared,
         recorded=recorded,
         after_number=after_number,
-    )  # fmt: skip
+    )
     columns = {
-        "id": signoff_id, "round_id": view.id, "member_id": line.member_id, "sequence": sequence, "key": key,
-        "decision": decision, "consents": consents, "submission_id": submission.id,
-        "submission_digest": submission.digest, "works": submission.works, "act": document,
-        "digest": digest_of(document), "person_id": act.person_id, "at": act.at,
-    }  # fmt: skip
+        "id": signoff_id,
+        "round_id": view.id,
+        "member_id": line.member_id,
+        "sequence": sequence,
+        "key": key,
+        "decision": decision,
+        "consents": consents,
+        "submission_id": submission.id,
+        "submission_digest": submission.digest,
+        "works": submission.works,
+        "act": document,
+        "digest": digest_of(document),
+        "person_id": act.person_id,
+        "at": act.at,
+    }
     db.bulk_insert(session, Signoff.__table__, [columns])
     row = Signoff(**columns)
     if objection is not None:
@@ -362,14 +406,20 @@ def place(
     # Neither member nor decision, although strangers see only a commitment: staff read this too.
     log.append(session, act, receipt_document.LOGGED, row.id, {"round": view.id, "act": row.digest})
     told = {
-        "decision": decision.value, "digest": row.digest, "signoff_id": row.id, "person": act.person_name,
-        "at": receipt_document.instant(act.at), "authority": document["evidence"]["authority"],
-    }  # fmt: skip
+        "decision": decision.value,
+        "digest": row.digest,
+        "signoff_id": row.id,
+        "person": act.person_name,
+        "at": receipt_document.instant(act.at),
+        "authority": document["evidence"]["authority"],
+    }
     emails.receipt(session, act, round_=view, signoff_id=row.id, context=told)
     return receipt_of(session, row, view)
 
 
-def _reserve(session: Session, act: Act, view: RoundView, row: Signoff, objection: Mapping[str, str]) -> None:
+def _reserve(
+    session: Session, act: Actor, view: RoundView, row: Signoff, objection: Mapping[str, str]
+) -> None:
     """The objection of an approval with a reservation; the case managers are told."""
     session.add(
         Reservation(

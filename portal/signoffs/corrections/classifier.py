@@ -27,7 +27,7 @@ from portal.signoffs.corrections import punctuation
 from portal.works.fields import readings
 
 
-class Carries(StrEnum):
+class ChangeCategory(StrEnum):
     """What the changed words carry."""
 
     structure = "structure"
@@ -42,7 +42,13 @@ class Carries(StrEnum):
 
 
 REFUSED: Final = frozenset(
-    {Carries.structure, Carries.demand, Carries.negation, Carries.figure, Carries.force}
+    {
+        ChangeCategory.structure,
+        ChangeCategory.demand,
+        ChangeCategory.negation,
+        ChangeCategory.figure,
+        ChangeCategory.force,
+    }
 )
 """No correction of spelling, punctuation or layout changes these, whoever says so."""
 
@@ -57,7 +63,7 @@ class Finding:
     language: str
     section_id: str
     block_id: str
-    carries: Carries
+    carries: ChangeCategory
     refused: bool
     before: str
     after: str
@@ -79,7 +85,7 @@ class _Word:
 
     key: str
     text: str
-    carries: Carries | None
+    carries: ChangeCategory | None
     known: bool = True
 
 
@@ -93,7 +99,7 @@ def findings(old: Document, new: Document, names: Collection[str] = ()) -> tuple
     """
     if (old.languages, old.prevails) != (new.languages, new.prevails):
         before, after = ", ".join([*old.languages, old.prevails]), ", ".join([*new.languages, new.prevails])
-        return (Finding("", "", "", Carries.structure, refused=True, before=before, after=after),)
+        return (Finding("", "", "", ChangeCategory.structure, refused=True, before=before, after=after),)
     found = [one for language in old.languages for one in _in_language(old, new, language, names)]
     places = Counter((one.section_id, one.block_id) for one in _changed(old, new))
     return tuple(replace(one, alone=places[one.section_id, one.block_id] == 1) for one in found)
@@ -138,10 +144,14 @@ def _in_language(old: Document, new: Document, language: str, names: Collection[
     for place in dict.fromkeys([*before, *after]):
         if before.get(place) != after.get(place):
             texts = before.get(place, ""), after.get(place, "")
-            yield Finding(language, *place, Carries.structure, refused=True, before=texts[0], after=texts[1])
+            yield Finding(
+                language, *place, ChangeCategory.structure, refused=True, before=texts[0], after=texts[1]
+            )
     if list(before) != list(after) and before.keys() == after.keys():
         order = [" · ".join(block or section for section, block in one) for one in (before, after)]
-        yield Finding(language, "", "", Carries.structure, refused=True, before=order[0], after=order[1])
+        yield Finding(
+            language, "", "", ChangeCategory.structure, refused=True, before=order[0], after=order[1]
+        )
     for passage in _changed(old, new):
         if passage.language == language:
             yield from _in_passage(passage, names)
@@ -166,22 +176,22 @@ def _in_passage(passage: _Passage, names: Collection[str]) -> Iterator[Finding]:
     """The changes of one passage, a finding for each run of words; in a demand none is silent."""
     place = (passage.language, passage.section_id, passage.block_id)
     renamed = _named(passage.before, names) != _named(passage.after, names)
-    told: set[Carries] = set()
+    told: set[ChangeCategory] = set()
     for before, after in _runs(
         _words(passage.before, passage.language), _words(passage.after, passage.language)
     ):
         carries = _judged(before, after, passage.language)
         refused = carries in REFUSED or passage.kind == "demand"
-        if carries is Carries.wording:
-            carries = Carries.name if renamed else _KINDS.get(passage.kind, carries)
+        if carries is ChangeCategory.wording:
+            carries = ChangeCategory.name if renamed else _KINDS.get(passage.kind, carries)
         told.add(carries)
         yield Finding(*place, carries, refused, _written(before), _written(after))
     whole = passage.before, passage.after
     # What the words by themselves do not show: 1.5 and 15, a name whose parts were put apart.
-    if Carries.figure not in told and _figures(passage) != _figures(passage, after=True):
-        yield Finding(*place, Carries.figure, True, *whole)
+    if ChangeCategory.figure not in told and _figures(passage) != _figures(passage, after=True):
+        yield Finding(*place, ChangeCategory.figure, True, *whole)
     elif not told and (renamed or passage.kind == "demand"):
-        yield Finding(*place, Carries.name if renamed else Carries.demand, False, *whole)
+        yield Finding(*place, ChangeCategory.name if renamed else ChangeCategory.demand, False, *whole)
     elif passage.kind != "demand":
         yield from _in_marks(passage)
 
@@ -191,17 +201,19 @@ def _in_marks(passage: _Passage) -> Iterator[Finding]:
     for one in punctuation.moved(passage.before, passage.after, passage.language):
         if any(_binds(sentence, passage.language) for sentence in one.sentences):
             place = (passage.language, passage.section_id, passage.block_id)
-            yield Finding(*place, Carries.marks, False, one.before, one.after)
+            yield Finding(*place, ChangeCategory.marks, False, one.before, one.after)
 
 
 def _binds(sentence: str, language: str) -> bool:
     """Whether a sentence has a negation or a word of force; any may, in a language without a list of them."""
     if language.partition("-")[0] not in {"en", "ja"}:
         return True
-    return any(one.carries in {Carries.negation, Carries.force} for one in _words(sentence, language))
+    return any(
+        one.carries in {ChangeCategory.negation, ChangeCategory.force} for one in _words(sentence, language)
+    )
 
 
-_KINDS: Final = {"demand": Carries.demand, "heading": Carries.heading}
+_KINDS: Final = {"demand": ChangeCategory.demand, "heading": ChangeCategory.heading}
 """What other words mean by where they stand."""
 
 
@@ -219,13 +231,13 @@ def _runs(old: Sequence[_Word], new: Sequence[_Word]) -> Iterator[tuple[Sequence
             yield old[start:end], new[first:last]
 
 
-def _judged(before: Sequence[_Word], after: Sequence[_Word], language: str) -> Carries:
+def _judged(before: Sequence[_Word], after: Sequence[_Word], language: str) -> ChangeCategory:
     """What a changed run of words carries, the gravest first."""
     carried = {one.carries for one in (*before, *after)}
     if language.partition("-")[0] == "en" and _turned(before, after):
-        carried.add(Carries.negation)
-    gravest = (Carries.figure, Carries.negation, Carries.force, Carries.name)
-    return next((one for one in gravest if one in carried), Carries.wording)
+        carried.add(ChangeCategory.negation)
+    gravest = (ChangeCategory.figure, ChangeCategory.negation, ChangeCategory.force, ChangeCategory.name)
+    return next((one for one in gravest if one in carried), ChangeCategory.wording)
 
 
 def _turned(before: Sequence[_Word], after: Sequence[_Word]) -> bool:
@@ -269,21 +281,21 @@ def _latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator[_Word]:
         key = written.lower() if begins or written.lower() == "it's" else written
         key = _misspellings().get(key, key) if lists else key
         carries = _carried(key if key.islower() else written, lists, begins=begins)
-        if key == last and key.isalpha() and carries in {None, Carries.force}:
+        if key == last and key.isalpha() and carries in {None, ChangeCategory.force}:
             continue  # a word that was typed twice
         last = key
         yield _Word(key, written, carries)
 
 
-def _carried(written: str, lists: Mapping[str, Collection[str]], *, begins: bool) -> Carries | None:
+def _carried(written: str, lists: Mapping[str, Collection[str]], *, begins: bool) -> ChangeCategory | None:
     small = written.lower()
     if any(one.isdigit() for one in small) or _DIGITS.search(small) or small in lists.get("number", ()):
-        return Carries.figure
+        return ChangeCategory.figure
     if small in lists.get("negation", ()) or small.endswith("n't"):
-        return Carries.negation
+        return ChangeCategory.negation
     if small in lists.get("force", ()) or small in {"/", "&", "?", "^["}:
-        return Carries.force
-    return Carries.name if not begins and written[:1].isupper() else None
+        return ChangeCategory.force
+    return ChangeCategory.name if not begins and written[:1].isupper() else None
 
 
 _TWICE: Final = re.compile(r"([をがにの])\1")
@@ -297,13 +309,13 @@ def _japanese(text: str) -> Iterator[_Word]:
         root = one.means[0]
         carries = None
         if _DIGITS.search(one.text) or root in lists["number"] or one.kind == "数詞":
-            carries = Carries.figure
+            carries = ChangeCategory.figure
         elif root in lists["negation"] or root[:1] in "不非無未否":
-            carries = Carries.negation
+            carries = ChangeCategory.negation
         elif root in lists["force"]:
-            carries = Carries.force
+            carries = ChangeCategory.force
         elif one.kind == "固有名詞" or not one.known or _LAW.search(root) or root.isascii():
-            carries = Carries.name
+            carries = ChangeCategory.name
         yield _Word("/".join(one.means), one.text, carries, one.known)
 
 

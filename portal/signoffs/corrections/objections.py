@@ -14,15 +14,15 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Invalid, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
-from portal.signoffs.amendment_rules import AmendmentView, Bearing, since
+from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, since
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import Objection, RollEntry, Round, RoundState
 from portal.signoffs.preconditions import MAX_REASON, MOVED, roll_line_of
@@ -41,19 +41,19 @@ class Corrected:
     """
 
     answer: SignoffView
-    bearing: Bearing
+    bearing: AnswerValidity
     since: tuple[AmendmentView, ...]
     until: datetime | None
     signed_id: str
 
 
-def corrected(session: Session, act: Act, *, round_id: str, member_id: str) -> Corrected | None:
+def corrected(session: Session, act: Actor, *, round_id: str, member_id: str) -> Corrected | None:
     """How the member's answer stands to the text as it is now.
 
     None without an answer, or without a correction since. For the member itself and for staff; `NotFound`
     else.
     """
-    require(act, Permission.round_read, member_id=member_id)
+    require_permission(act, Permission.round_read, member_id=member_id)
     answer = tally.answers(session, round_id).get(member_id)
     if answer is None:
         return None
@@ -62,7 +62,7 @@ def corrected(session: Session, act: Act, *, round_id: str, member_id: str) -> C
     if not later:
         return None
     bearing = tally.bearings(session, round_id, {member_id: answer}, act.at)[member_id]
-    waits = bearing is Bearing.waits and row.state is RoundState.open
+    waits = bearing is AnswerValidity.waits and row.state is RoundState.open
     return Corrected(
         answer,
         bearing,
@@ -72,50 +72,55 @@ def corrected(session: Session, act: Act, *, round_id: str, member_id: str) -> C
     )
 
 
-def bearings(session: Session, act: Act, *, round_id: str) -> Mapping[Bearing, int]:
+def bearings(session: Session, act: Actor, *, round_id: str) -> Mapping[AnswerValidity, int]:
     """How many approvals count for the corrected text, wait for the time to object, and are asked anew."""
-    require(act, Permission.correction_propose)
+    require_permission(act, Permission.correction_propose)
     given = {one: answer for one, answer in tally.answers(session, round_id).items() if answer.approves}
     return Counter(tally.bearings(session, round_id, given, act.at).values())
 
 
-def object_to(session: Session, act: Act, *, round_id: str, shown: str, reason: str = "") -> Corrected:
+def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason: str = "") -> Corrected:
     """The member objects to the corrections since its approval: that does not count for the corrected text.
 
     *shown* is the digest of the corrected text that was on the screen. Pressed twice, it objected once.
-    Raises `Stale` where the text was corrected again, `Conflict` where the vote or the time to object is
+    Raises `StaleDataError` where the text was corrected again, `Conflict` where the vote or the time to object is
     over, or nothing of the company's would count by itself.
     """
-    about = about_of(round_id, shown)
-    require(act, Permission.amendment_object, member_id=act.member_id, about=about)
+    about = step_up_binding(round_id, shown)
+    require_permission(act, Permission.amendment_object, member_id=act.member_id, about=about)
     row = db.lock(session, Round, round_id)
     line = roll_line_of(session, act, row)
     authority = require_live_seat(session, act, Permission.amendment_object)
     if (reason := reason.strip()) and (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise Invalid([Problem("reason", wrong)])
+        raise ValidationError([FieldError("reason", wrong)])
     view = tally.round_view(session, row)
     now = corrected(session, act, round_id=round_id, member_id=line.member_id)
     if now is not None and _has_objected(session, now, line.member_id):
         return now
     if not view.takes_acts(act.at):
         raise Conflict(
-            say("This vote is over. Until the letter has its number you can withdraw your answer.")
+            msg("This vote is over. Until the letter has its number you can withdraw your answer.")
         )
     if shown != view.revision_digest:
-        raise Stale(MOVED["revision"])
-    if now is None or now.bearing is Bearing.stale or not now.answer.approves:
+        raise StaleDataError(MOVED["revision"])
+    if now is None or now.bearing is AnswerValidity.stale or not now.answer.approves:
         raise Conflict(
-            say("No approval of your company would count for the corrected text; there is nothing to stop.")
+            msg("No approval of your company would count for the corrected text; there is nothing to stop.")
         )
     if now.until is None:
-        raise Conflict(say("The time to object is over. You can still change or withdraw your answer."))
+        raise Conflict(msg("The time to object is over. You can still change or withdraw your answer."))
     for one in now.since:
         if act.at < one.object_until:
             _insert(session, act, one, line=line, reason=reason, authority=authority)
     emails.to_staff(
-        session, act, template="signoffs/objected", round_=view, roles=(Role.case_manager,),
-        about=f"{line.member_id}:{view.revision_id}", context={"company": dict(line.names), "reason": reason},
-    )  # fmt: skip
+        session,
+        act,
+        template="signoffs/objected",
+        round_=view,
+        roles=(Role.case_manager,),
+        about=f"{line.member_id}:{view.revision_id}",
+        context={"company": dict(line.names), "reason": reason},
+    )
     after = corrected(session, act, round_id=round_id, member_id=line.member_id)
     assert after is not None
     return after
@@ -130,7 +135,7 @@ def _has_objected(session: Session, now: Corrected, member_id: str) -> bool:
 
 def _insert(
     session: Session,
-    act: Act,
+    act: Actor,
     amendment: AmendmentView,
     *,
     line: RollEntry,
@@ -149,9 +154,16 @@ def _insert(
         "evidence": receipt_document.evidence(act, authority),
     }
     new = Objection(
-        id=objection_id, amendment_id=amendment.id, round_id=line.round_id, member_id=line.member_id,
-        reason=reason, act=document, digest=digest_of(document), person_id=act.person_id, at=act.at,
-    )  # fmt: skip
+        id=objection_id,
+        amendment_id=amendment.id,
+        round_id=line.round_id,
+        member_id=line.member_id,
+        reason=reason,
+        act=document,
+        digest=digest_of(document),
+        person_id=act.person_id,
+        at=act.at,
+    )
     session.add(new)
     session.flush()
     log.append(

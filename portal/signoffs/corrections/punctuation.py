@@ -127,9 +127,10 @@ def _read(text: str, language: str) -> _Text:
     gaps = [text[edges[n] : edges[n + 1]] for n in range(0, len(edges), 2)]
     plain = [_NO_MARKS.sub("", unicodedata.normalize("NFKC", one).translate(_PLAIN)) for one in gaps]
     ends = [
-        n for n, one in enumerate(plain[1:-1], 1)
+        n
+        for n, one in enumerate(plain[1:-1], 1)
         if any(mark in one for mark in ".!?") and _begins(words[n][0], japanese=japanese)
-    ]  # fmt: skip
+    ]
     return _Text(text, words, tuple(plain), (0, *ends, len(words)))
 
 

@@ -17,10 +17,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, about_of, require
+from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Forbidden, Invalid, Problem, Stale
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.drafting import corrections as drafts
@@ -29,8 +29,8 @@ from portal.drafting.text import redline
 from portal.drafting.text.document import Document, check_text, from_json
 from portal.identity import service as identity
 from portal.signoffs import emails, tally
-from portal.signoffs.amendment_rules import AmendmentView, Bearing
-from portal.signoffs.corrections.classifier import Carries, Finding, findings, slips
+from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity
+from portal.signoffs.corrections.classifier import ChangeCategory, Finding, findings, slips
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Amendment, Correction, Round
 from portal.signoffs.preconditions import MAX_REASON, MOVED
@@ -39,16 +39,16 @@ from portal.signoffs.receipts.document import instant
 from portal.signoffs.seat_check import is_same_person, require_live_seat
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
-CARRIES: Final[Mapping[Carries, Sentence]] = {
-    Carries.structure: say("A passage, its place, its number or its deadline is another one"),
-    Carries.demand: say("A demand has other words"),
-    Carries.negation: say("A negation changes"),
-    Carries.figure: say("A number, a date or an amount changes"),
-    Carries.force: say("It changes how far something binds or reaches"),
-    Carries.name: say("A name or a defined term changes"),
-    Carries.heading: say("A heading has other words"),
-    Carries.wording: say("A word is another one"),
-    Carries.marks: say("Punctuation changes where it may change the meaning"),
+CARRIES: Final[Mapping[ChangeCategory, LazyMessage]] = {
+    ChangeCategory.structure: msg("A passage, its place, its number or its deadline is another one"),
+    ChangeCategory.demand: msg("A demand has other words"),
+    ChangeCategory.negation: msg("A negation changes"),
+    ChangeCategory.figure: msg("A number, a date or an amount changes"),
+    ChangeCategory.force: msg("It changes how far something binds or reaches"),
+    ChangeCategory.name: msg("A name or a defined term changes"),
+    ChangeCategory.heading: msg("A heading has other words"),
+    ChangeCategory.wording: msg("A word is another one"),
+    ChangeCategory.marks: msg("Punctuation changes where it may change the meaning"),
 }
 """What a finding says to a person."""
 
@@ -75,80 +75,91 @@ class CorrectionView:
 
 
 def propose(
-    session: Session, act: Act, *, round_id: str, shown: str, texts: Mapping[str, str], reason: str
+    session: Session, act: Actor, *, round_id: str, shown: str, texts: Mapping[str, str], reason: str
 ) -> CorrectionView:
     """Propose *texts* (by language, in the editing format) in place of the text that is voted on.
 
     *shown* is the digest of the text that was on the screen. Nothing changes before another person confirms
-    it. Raises `Invalid` for what is no correction of spelling, punctuation or layout, `Stale` where the text
+    it. Raises `ValidationError` for what is no correction of spelling, punctuation or layout, `StaleDataError` where the text
     moved, `Conflict` where another correction waits or the vote is over.
     """
-    require(act, Permission.correction_propose)
+    require_permission(act, Permission.correction_propose)
     row = db.lock(session, Round, round_id)
     view = tally.round_view(session, row)
     _require_open(view, act)
     if shown != view.revision_digest:
-        raise Stale(MOVED["revision"])
+        raise StaleDataError(MOVED["revision"])
     if _waiting(session, round_id) is not None:
-        raise Conflict(say("Another correction waits for a second person. Confirm it or take it back first."))
+        raise Conflict(msg("Another correction waits for a second person. Confirm it or take it back first."))
     if (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise Invalid([Problem("reason", wrong)])
+        raise ValidationError([FieldError("reason", wrong)])
     document = drafts.corrected(session, view.revision_id, texts)
     old = drafting.revision_of(session, view.revision_id)
     if document.digest == old.digest:
-        raise Conflict(say("Nothing is corrected yet: the text is the one that is voted on."))
+        raise Conflict(msg("Nothing is corrected yet: the text is the one that is voted on."))
     refused = {
         (one.language, one.carries, one.before, one.after): one
         for one in findings(old.document, document, _names(session, view))
         if one.refused
     }
     if refused:
-        raise Invalid(
-            [Problem(f"text_{one.language}", told(one)) for one in refused.values()],
-            say("This is more than a correction of spelling, punctuation or layout."),
+        raise ValidationError(
+            [FieldError(f"text_{one.language}", told(one)) for one in refused.values()],
+            msg("This is more than a correction of spelling, punctuation or layout."),
         )
     drafts.ask_counsel(session, act, letter_id=view.letter_id, document=document)
     new = Correction(
-        id=new_id(), round_id=round_id, base_id=view.revision_id, document=document.as_json(),
-        digest=document.digest, reason=reason.strip(), proposed_at=act.at, proposed_by=_person(act),
-    )  # fmt: skip
+        id=new_id(),
+        round_id=round_id,
+        base_id=view.revision_id,
+        document=document.as_json(),
+        digest=document.digest,
+        reason=reason.strip(),
+        proposed_at=act.at,
+        proposed_by=_person(act),
+    )
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:correction:proposed", new.id, {"round": round_id})
     emails.to_staff(
-        session, act, template="signoffs/correction", round_=view, roles=(Role.case_manager, Role.counsel),
-        about=new.id, context={"person": act.person_name, "reason": new.reason},
-    )  # fmt: skip
+        session,
+        act,
+        template="signoffs/correction",
+        round_=view,
+        roles=(Role.case_manager, Role.counsel),
+        about=new.id,
+        context={"person": act.person_name, "reason": new.reason},
+    )
     return _view(session, new)
 
 
-def waiting(session: Session, act: Act, *, round_id: str) -> CorrectionView | None:
+def waiting(session: Session, act: Actor, *, round_id: str) -> CorrectionView | None:
     """The correction that waits for a second person; None where none does."""
-    require(act, Permission.correction_propose)
+    require_permission(act, Permission.correction_propose)
     row = _waiting(session, round_id)
     return None if row is None else _view(session, row)
 
 
-def end(session: Session, act: Act, *, round_id: str, correction_id: str, reason: str) -> None:
-    """Take the own correction back, or turn somebody else's down. Raises `Stale` where it no longer waits."""
-    require(act, Permission.correction_propose)
+def end(session: Session, act: Actor, *, round_id: str, correction_id: str, reason: str) -> None:
+    """Take the own correction back, or turn somebody else's down. Raises `StaleDataError` where it no longer waits."""
+    require_permission(act, Permission.correction_propose)
     db.lock(session, Round, round_id)
     row = _waiting(session, round_id)
     if row is None or row.id != correction_id:
-        raise Stale(GONE)
+        raise StaleDataError(GONE)
     if (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise Invalid([Problem("reason", wrong)])
+        raise ValidationError([FieldError("reason", wrong)])
     row.ended_at, row.ended_by, row.end_reason = act.at, _person(act), reason.strip()
     session.flush()
     log.append(session, act, "signoffs:correction:ended", row.id, {"round": round_id})
 
 
-GONE: Final = say("This correction no longer waits: it was confirmed, or taken back. Look at the vote again.")
+GONE: Final = msg("This correction no longer waits: it was confirmed, or taken back. Look at the vote again.")
 
 
 def confirm(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     round_id: str,
     correction_id: str,
@@ -162,11 +173,11 @@ def confirm(
     that the person has looked at and takes for slips, *window* how long members may object. Every member on
     the roll is told. Pressed twice, it has joined once.
 
-    Raises `Forbidden` for who proposed it, also by another account of that name; `Invalid` while a finding is
-    not accepted; `Stale` where the correction or the text moved; `Conflict` where the vote is over, or would
+    Raises `Forbidden` for who proposed it, also by another account of that name; `ValidationError` while a finding is
+    not accepted; `StaleDataError` where the correction or the text moved; `Conflict` where the vote is over, or would
     be before the time to object is.
     """
-    require(act, Permission.correction_confirm, about=about_of(correction_id, shown))
+    require_permission(act, Permission.correction_confirm, about=step_up_binding(correction_id, shown))
     row = db.lock(session, Round, round_id)
     drafting.hold(session, row.letter_id)
     made = tally.amendments(session, round_id)
@@ -177,19 +188,21 @@ def confirm(
     _require_open(view, act)
     found = _waiting(session, round_id)
     if found is None or (found.id, found.digest, found.base_id) != (correction_id, shown, view.revision_id):
-        raise Stale(GONE)
+        raise StaleDataError(GONE)
     one = _view(session, found)
     if is_same_person(act, one.proposed_by, one.proposed_by_name):
-        raise Forbidden(say("You proposed this correction; another person of the association confirms it."))
+        raise Forbidden(msg("You proposed this correction; another person of the association confirms it."))
     authority = require_live_seat(session, act, Permission.correction_confirm)
     missing = [finding for finding in one.findings if finding.key not in accepted or finding.refused]
     if missing:
-        raise Invalid([Problem("accepted", told(finding)) for finding in missing],
-                      say("Look at each of these changes, and say that it is only a slip."))  # fmt: skip
+        raise ValidationError(
+            [FieldError("accepted", told(finding)) for finding in missing],
+            msg("Look at each of these changes, and say that it is only a slip."),
+        )
     until = act.at + window
     if until > row.deadline:
         raise Conflict(
-            say("The time to object would end after the vote. Extend the deadline first, then confirm.")
+            msg("The time to object would end after the vote. Extend the deadline first, then confirm.")
         )
     _join(session, act, view, one, until, authority)
     return tally.amendments(session, round_id)[-1]
@@ -197,7 +210,7 @@ def confirm(
 
 def _join(
     session: Session,
-    act: Act,
+    act: Actor,
     view: RoundView,
     one: CorrectionView,
     until: datetime,
@@ -219,16 +232,27 @@ def _join(
         "findings": [finding.as_json() for finding in one.findings],
         "object_until": instant(until),
         "proposed": {
-            "person": {"id": one.proposed_by, "name": one.proposed_by_name}, "at": instant(one.proposed_at)
+            "person": {"id": one.proposed_by, "name": one.proposed_by_name},
+            "at": instant(one.proposed_at),
         },
         "evidence": receipt_document.evidence(act, authority),
-    }  # fmt: skip
+    }
     new = Amendment(
-        id=amendment_id, round_id=view.id, number=number, correction_id=one.id, before_id=view.revision_id,
-        before_digest=before, revision_id=revision.id, revision_digest=revision.digest, object_until=until,
-        act=document, digest=digest_of(document), at=act.at, proposed_by=one.proposed_by,
+        id=amendment_id,
+        round_id=view.id,
+        number=number,
+        correction_id=one.id,
+        before_id=view.revision_id,
+        before_digest=before,
+        revision_id=revision.id,
+        revision_digest=revision.digest,
+        object_until=until,
+        act=document,
+        digest=digest_of(document),
+        at=act.at,
+        proposed_by=one.proposed_by,
         confirmed_by=_person(act),
-    )  # fmt: skip
+    )
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:amendment:joined", new.id, {"round": view.id, "act": new.digest})
@@ -239,38 +263,48 @@ def _join(
         bearing = how.get(line.member_id)
         approves = line.member_id in given and given[line.member_id].approves
         context = {
-            "reason": one.reason, "until": instant(until), "approves": approves,
-            "waits": bearing is Bearing.waits, "stale": bearing is Bearing.stale,
-        }  # fmt: skip
+            "reason": one.reason,
+            "until": instant(until),
+            "approves": approves,
+            "waits": bearing is AnswerValidity.waits,
+            "stale": bearing is AnswerValidity.stale,
+        }
         emails.to_members(
-            session, act, template="signoffs/corrected", round_=now, member_ids=[line.member_id],
-            about=new.id, context=context,
-        )  # fmt: skip
+            session,
+            act,
+            template="signoffs/corrected",
+            round_=now,
+            member_ids=[line.member_id],
+            about=new.id,
+            context=context,
+        )
 
 
 # --- inside ---------------------------------------------------------------------------------------
 
 
-def told(finding: Finding) -> Sentence:
+def told(finding: Finding) -> LazyMessage:
     """A finding as a sentence, with the words as they were and as they would be."""
-    return say(
+    return msg(
         "%(what)s: “%(before)s” → “%(after)s”",
-        what=CARRIES[finding.carries], before=_short(finding.before), after=_short(finding.after),
-    )  # fmt: skip
+        what=CARRIES[finding.carries],
+        before=_short(finding.before),
+        after=_short(finding.after),
+    )
 
 
 def _short(text: str) -> str:
     return (text if len(text) <= 160 else text[:160] + "…") or "—"
 
 
-def _require_open(view: RoundView, act: Act) -> None:
+def _require_open(view: RoundView, act: Actor) -> None:
     if not view.takes_acts(act.at):
-        raise Conflict(say("This vote is over; its text is not corrected any more."))
+        raise Conflict(msg("This vote is over; its text is not corrected any more."))
 
 
-def _person(act: Act) -> str:
+def _person(act: Actor) -> str:
     if act.person_id is None:
-        raise Forbidden(say("A correction takes two people."))
+        raise Forbidden(msg("A correction takes two people."))
     return act.person_id
 
 
@@ -288,11 +322,19 @@ def _view(session: Session, row: Correction) -> CorrectionView:
     old, new = drafting.revision_of(session, row.base_id).document, from_json(row.document)
     names = _names(session, tally.round_view(session, session.get_one(Round, row.round_id)))
     return CorrectionView(
-        row.id, row.round_id, row.base_id, new, row.digest, row.reason, row.proposed_at, row.proposed_by,
+        row.id,
+        row.round_id,
+        row.base_id,
+        new,
+        row.digest,
+        row.reason,
+        row.proposed_at,
+        row.proposed_by,
         identity.people(session, [row.proposed_by])[row.proposed_by].name,
-        findings(old, new, names), slips(old, new, names),
+        findings(old, new, names),
+        slips(old, new, names),
         {one: redline.compare(old, new, one) for one in new.languages},
-    )  # fmt: skip
+    )
 
 
 def _names(session: Session, view: RoundView) -> frozenset[str]:

@@ -16,39 +16,39 @@ from wtforms import (
 )
 from wtforms.validators import InputRequired, Length, Optional
 
-from portal.core.actor import about_of
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import step_up_binding
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs.models import CloseCode, Decision, RoundState, Visibility
-from portal.signoffs.receipts.document import Shown, about
+from portal.signoffs.receipts.document import DisplayedDigests, about
 from portal.signoffs.receipts.labels import ANSWERS
-from portal.web.forms import Form, ProofForm, a_year_in_reach
+from portal.web.forms import Form, StepUpForm, validate_year
 
-DECISIONS: Final[Mapping[Decision, tuple[Sentence, str]]] = {
+DECISIONS: Final[Mapping[Decision, tuple[LazyMessage, str]]] = {
     Decision.approve: (ANSWERS["approve"], "good"),
     Decision.approve_with_reservation: (ANSWERS["approve_with_reservation"], "wait"),
     Decision.abstain: (ANSWERS["abstain"], "plain"),
     Decision.decline: (ANSWERS["decline"], "bad"),
     Decision.withdraw: (ANSWERS["withdraw"], "plain"),
 }
-STATES: Final[Mapping[RoundState, tuple[Sentence, str]]] = {
-    RoundState.open: (say("open"), "info"),
-    RoundState.carried: (say("carried"), "good"),
-    RoundState.lapsed: (say("lapsed, quorum not reached"), "bad"),
-    RoundState.cancelled: (say("cancelled"), "plain"),
+STATES: Final[Mapping[RoundState, tuple[LazyMessage, str]]] = {
+    RoundState.open: (msg("open"), "info"),
+    RoundState.carried: (msg("carried"), "good"),
+    RoundState.lapsed: (msg("lapsed, quorum not reached"), "bad"),
+    RoundState.cancelled: (msg("cancelled"), "plain"),
 }
-CLOSE_CODES: Final[Mapping[CloseCode, Sentence]] = {
-    CloseCode.superseded: say("A newer revision of the letter was published."),
-    CloseCode.abandoned: say("The association has given the letter up."),
+CLOSE_CODES: Final[Mapping[CloseCode, LazyMessage]] = {
+    CloseCode.superseded: msg("A newer revision of the letter was published."),
+    CloseCode.abandoned: msg("The association has given the letter up."),
 }
-VISIBILITIES: Final[Mapping[Visibility, Sentence]] = {
-    Visibility.nothing: say("nothing"),
-    Visibility.counts: say("how many have approved"),
-    Visibility.names: say("who has approved and may be named publicly"),
+VISIBILITIES: Final[Mapping[Visibility, LazyMessage]] = {
+    Visibility.nothing: msg("nothing"),
+    Visibility.counts: msg("how many have approved"),
+    Visibility.names: msg("who has approved and may be named publicly"),
 }
 
 
-class SignForm(ProofForm):
+class SignForm(StepUpForm):
     """A member's decision with its consents; the hidden fields say what was on the screen."""
 
     permission = Permission.signoff_place
@@ -96,9 +96,9 @@ class SignForm(ProofForm):
     reason = TextAreaField(_l("Reason, if you decline"), validators=[Optional(), Length(max=2_000)])
 
     @property
-    def shown(self) -> Shown:
+    def shown(self) -> DisplayedDigests:
         """The digests of what was on the screen."""
-        return Shown(
+        return DisplayedDigests(
             self.revision.data or "",
             self.submission.data or None,
             self.consents.data or "",
@@ -145,7 +145,7 @@ class SignForm(ProofForm):
         }
 
 
-class WithdrawForm(ProofForm):
+class WithdrawForm(StepUpForm):
     """Taking the answer back; ``shown`` is what the page said that this does."""
 
     permission = Permission.signoff_withdraw
@@ -157,10 +157,10 @@ class WithdrawForm(ProofForm):
     @property
     def about(self) -> str:
         """The round, and what the page said that withdrawing does."""
-        return about_of(*self.parts, self.shown.data or "")
+        return step_up_binding(*self.parts, self.shown.data or "")
 
 
-class LiftForm(ProofForm):
+class LiftForm(StepUpForm):
     """Lifting a reservation."""
 
     permission = Permission.reservation_lift
@@ -170,7 +170,7 @@ class LiftForm(ProofForm):
     @property
     def about(self) -> str:
         """The reservation with its answer as it was on the screen."""
-        return about_of(*self.parts, self.shown.data or "")
+        return step_up_binding(*self.parts, self.shown.data or "")
 
 
 class AnswerForm(Form):
@@ -190,14 +190,14 @@ class ExtendForm(Form):
 
     deadline = DateTimeLocalField(
         _l("New deadline"),
-        validators=[InputRequired(_l("Give a deadline.")), a_year_in_reach],
+        validators=[InputRequired(_l("Give a deadline.")), validate_year],
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
     )
     reason = TextAreaField(_l("Reason, for the members"), validators=[InputRequired(), Length(max=2_000)])
     shown = HiddenField()
 
 
-class CountersignForm(ProofForm):
+class CountersignForm(StepUpForm):
     """An officer's countersignature."""
 
     permission = Permission.countersignature_place
@@ -208,10 +208,10 @@ class CountersignForm(ProofForm):
     @property
     def about(self) -> str:
         """The round, and the text and the frame that were on the screen."""
-        return about_of(*self.parts, self.revision.data or "", self.frame.data or "")
+        return step_up_binding(*self.parts, self.revision.data or "", self.frame.data or "")
 
 
-class RefuseForm(ProofForm):
+class RefuseForm(StepUpForm):
     """An officer sends the letter back."""
 
     permission = Permission.countersignature_refuse

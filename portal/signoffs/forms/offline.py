@@ -21,8 +21,8 @@ from wtforms.validators import InputRequired, Length, Optional
 from portal.core.permissions import Permission
 from portal.signoffs.models import Decision
 from portal.signoffs.offline.validation import MAX_NAME, Channel, Heard
-from portal.signoffs.receipts.document import Shown
-from portal.web.forms import Form, ProofForm, a_year_in_reach
+from portal.signoffs.receipts.document import DisplayedDigests
+from portal.web.forms import Form, StepUpForm, validate_year
 from portal.web.jinja.filters import reader_zone
 
 
@@ -49,7 +49,7 @@ class HeardForm(Form):
     at = DateTimeLocalField(
         _l("When it was said, or arrived"),
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
-        validators=[InputRequired(), a_year_in_reach],
+        validators=[InputRequired(), validate_year],
     )
     files = MultipleFileField(
         _l("What shows it"),
@@ -103,8 +103,10 @@ class HeardForm(Form):
         return {
             "heard": Heard(self.name.data or "", self.office.data or "", self.channel.data or "", at),
             "decision": self.decision.data or "",
-            "shown": Shown(
-                self.revision.data or "", self.submission.data or None, self.consents.data or "",
+            "shown": DisplayedDigests(
+                self.revision.data or "",
+                self.submission.data or None,
+                self.consents.data or "",
                 self.frame.data or "",
             ),
             "consents": {
@@ -113,10 +115,10 @@ class HeardForm(Form):
             "reason": self.reason.data or "",
             "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
             "key": self.key.data or "",
-        }  # fmt: skip
+        }
 
 
-class ConfirmForm(ProofForm):
+class ConfirmForm(StepUpForm):
     """A second one of the staff has looked at the evidence."""
 
     permission = Permission.answer_confirm

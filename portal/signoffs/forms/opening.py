@@ -10,32 +10,32 @@ from flask_babel import lazy_gettext as _l
 from wtforms import DateTimeLocalField, HiddenField, IntegerField, RadioField, TextAreaField
 from wtforms.validators import InputRequired, Length, NumberRange, Optional
 
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.parsing import json_of
 from portal.signoffs.models import Visibility
 from portal.signoffs.quorum.builder import Part, from_rule
 from portal.signoffs.quorum.evaluation import parse_rule
 from portal.signoffs.service import Seen, Terms
-from portal.web.forms import Form, a_year_in_reach
+from portal.web.forms import Form, validate_year
 from portal.web.jinja.filters import reader_zone
 
-PRESETS: Final[Mapping[str, Sentence]] = {
-    "simple majority": say("Simple majority"),
-    "two thirds": say("Two thirds"),
-    "unanimity": say("Unanimity"),
-    "each category": say("Majority, and each category"),
+PRESETS: Final[Mapping[str, LazyMessage]] = {
+    "simple majority": msg("Simple majority"),
+    "two thirds": msg("Two thirds"),
+    "unanimity": msg("Unanimity"),
+    "each category": msg("Majority, and each category"),
 }
 """The buttons with which a rule begins."""
-KINDS: Final[Mapping[str, Sentence]] = {
-    "share": say("A share of the members"),
-    "count": say("A number of approvals"),
-    "category_at_least": say("Approvals from one category"),
-    "must_include": say("Members who must approve"),
-    "declines_at_most": say("A limit to declines"),
-    "works_at_least": say("A number of works"),
-    "all": say("A group of which all hold"),
-    "any": say("A group of which one holds"),
+KINDS: Final[Mapping[str, LazyMessage]] = {
+    "share": msg("A share of the members"),
+    "count": msg("A number of approvals"),
+    "category_at_least": msg("Approvals from one category"),
+    "must_include": msg("Members who must approve"),
+    "declines_at_most": msg("A limit to declines"),
+    "works_at_least": msg("A number of works"),
+    "all": msg("A group of which all hold"),
+    "any": msg("A group of which one holds"),
 }
 """What a condition can be, as the editor calls it."""
 
@@ -72,7 +72,7 @@ class RoundForm(Form):
     )
     deadline = DateTimeLocalField(
         _l("Deadline"),
-        validators=[InputRequired(_l("Give a deadline.")), a_year_in_reach],
+        validators=[InputRequired(_l("Give a deadline.")), validate_year],
         format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
     )
     visibility = RadioField(
@@ -116,7 +116,7 @@ class RoundForm(Form):
     def take_json(self) -> Part | None:
         """The conditions of the rule given as JSON, which also sets how abstentions and reservations count.
 
-        None where there is none. Raises `Invalid`; then the text stays in its field.
+        None where there is none. Raises `ValidationError`; then the text stays in its field.
         """
         if not (self.own.data or "").strip():
             return None
@@ -130,7 +130,9 @@ def _parsed(text: str) -> dict[str, Any]:
     try:
         value = json_of(text)
     except ValueError as error:
-        raise Invalid([Problem("own", say("This is not JSON: %(error)s", error=str(error)))]) from error
+        raise ValidationError(
+            [FieldError("own", msg("This is not JSON: %(error)s", error=str(error)))]
+        ) from error
     if not isinstance(value, dict):
-        raise Invalid([Problem("own", say("A rule is a JSON object."))])
+        raise ValidationError([FieldError("own", msg("A rule is a JSON object."))])
     return parse_rule(value)

@@ -7,26 +7,30 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import Conflict
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView, SignoffView
 
 
-def to_confirm(session: Session, act: Act, *, round_: RoundView, heard_id: str) -> None:
+def to_confirm(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
     """The other case managers: an answer waits for one of them."""
     for seat in members.live_seats(session, None, Role.case_manager):
         if seat.person_id != act.person_id:
             _to_seat(
-                session, act, "signoffs/heard", seat, about=heard_id,
+                session,
+                act,
+                "signoffs/heard",
+                seat,
+                about=heard_id,
                 context={**_about(round_), "heard_id": heard_id},
-            )  # fmt: skip
+            )
 
 
-def returned(session: Session, act: Act, *, round_: RoundView, heard_id: str, to: str, reason: str) -> None:
+def returned(session: Session, act: Actor, *, round_: RoundView, heard_id: str, to: str, reason: str) -> None:
     """Whoever entered it, unless it is taken back by the same person."""
     for seat in members.live_seats(session, None):
         if seat.person_id == to != act.person_id:
@@ -35,15 +39,18 @@ def returned(session: Session, act: Act, *, round_: RoundView, heard_id: str, to
 
 
 def recorded(
-    session: Session, act: Act, *, round_: RoundView, heard: Mapping[str, str], signoff: SignoffView
+    session: Session, act: Actor, *, round_: RoundView, heard: Mapping[str, str], signoff: SignoffView
 ) -> None:
     """The company's signatories and managers, in their languages; where it has none now, its contact address.
 
     Raises `Conflict` where there is nobody to tell: nothing is recorded in anybody's name behind their back.
     """
     context = {
-        **_about(round_), "signoff_id": signoff.id, "decision": signoff.decision.value, "heard": dict(heard),
-    }  # fmt: skip
+        **_about(round_),
+        "signoff_id": signoff.id,
+        "decision": signoff.decision.value,
+        "heard": dict(heard),
+    }
     seats = members.live_seats(session, signoff.member_id, Role.signatory, Role.manager)
     for seat in seats:
         _to_seat(session, act, "signoffs/recorded", seat, about=signoff.id, context=context)
@@ -51,17 +58,21 @@ def recorded(
         return
     member = members.member(session, signoff.member_id)
     if not member.contact_email:
-        raise Conflict(say("Nobody of this company can be told. Give it a contact address first."))
+        raise Conflict(msg("Nobody of this company can be told. Give it a contact address first."))
     outbox.add(
-        session, act, key=f"signoffs/recorded:{signoff.id}:contact", to=member.contact_email,
-        language=members.association(session).language, template="signoffs/recorded",
+        session,
+        act,
+        key=f"signoffs/recorded:{signoff.id}:contact",
+        to=member.contact_email,
+        language=members.association(session).language,
+        template="signoffs/recorded",
         context={"member": dict(member.names), "reader": "", **context},
-    )  # fmt: skip
+    )
 
 
 def _to_seat(
     session: Session,
-    act: Act,
+    act: Actor,
     template: str,
     seat: members.SeatView,
     *,
@@ -69,10 +80,14 @@ def _to_seat(
     context: Mapping[str, Any],
 ) -> None:
     outbox.add(
-        session, act, key=f"{template}:{about}:{seat.id}", to=seat.email, language=seat.language,
+        session,
+        act,
+        key=f"{template}:{about}:{seat.id}",
+        to=seat.email,
+        language=seat.language,
         template=template,
         context={"member": dict(seat.member_names or {}), "reader": seat.person_name, **context},
-    )  # fmt: skip
+    )
 
 
 def _about(round_: RoundView) -> dict[str, Any]:

@@ -12,8 +12,8 @@ from enum import StrEnum
 from pathlib import PurePath
 from typing import Any, Final
 
-from portal.core.errors import Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.members.authority_rules import MAX_BYTES, MAX_FILES, kept_name, media_type
 from portal.signoffs.consents import Listing, Naming
 
@@ -32,11 +32,11 @@ class Channel(StrEnum):
     meeting = "meeting"
 
 
-CHANNEL_WORDS: Final[Mapping[Channel, Sentence]] = {
-    Channel.telephone: say("by telephone"),
-    Channel.paper: say("on paper"),
-    Channel.mail: say("by e-mail"),
-    Channel.meeting: say("in a meeting"),
+CHANNEL_WORDS: Final[Mapping[Channel, LazyMessage]] = {
+    Channel.telephone: msg("by telephone"),
+    Channel.paper: msg("on paper"),
+    Channel.mail: msg("by e-mail"),
+    Channel.meeting: msg("in a meeting"),
 }
 
 
@@ -50,23 +50,25 @@ class Heard:
     at: datetime
 
 
-def heard_problems(heard: Heard, *, opened_at: datetime, now: datetime) -> Iterator[Problem]:
+def heard_problems(heard: Heard, *, opened_at: datetime, now: datetime) -> Iterator[FieldError]:
     """What is missing or cannot be: nobody answers a vote before it opens, or later than now."""
     for field, text, sentence in (
-        ("name", heard.name, say("Say who spoke for the company.")),
-        ("office", heard.office, say("Say which office this person holds in the company.")),
+        ("name", heard.name, msg("Say who spoke for the company.")),
+        ("office", heard.office, msg("Say which office this person holds in the company.")),
     ):
         if not text.strip():
-            yield Problem(field, sentence)
+            yield FieldError(field, sentence)
         elif len(text) > MAX_NAME:
-            yield Problem(field, say("At most %(n)s characters.", n=MAX_NAME))
+            yield FieldError(field, msg("At most %(n)s characters.", n=MAX_NAME))
     if heard.channel not in set(Channel):
-        yield Problem("channel", say("Say by which way the company answered."))
+        yield FieldError("channel", msg("Say by which way the company answered."))
     # Whoever enters it knows the minute, and the vote may have opened within it.
     if heard.at < opened_at.replace(second=0, microsecond=0):
-        yield Problem("at", say("This was before the vote opened: the company cannot have meant this text."))
+        yield FieldError(
+            "at", msg("This was before the vote opened: the company cannot have meant this text.")
+        )
     if heard.at > now:
-        yield Problem("at", say("This time has not come yet."))
+        yield FieldError("at", msg("This time has not come yet."))
 
 
 def as_said(consents: Mapping[str, Any]) -> dict[str, Any]:
@@ -80,20 +82,20 @@ def as_said(consents: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def evidence_problems(files: Sequence[tuple[str, bytes]]) -> Iterator[Problem]:
+def evidence_problems(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError]:
     """What is wrong with the files (name, bytes) that show what was said; one at least is needed."""
     if not files:
-        yield Problem("files", say("Add what shows it: the scan, the note of the call, or the mail."))
+        yield FieldError("files", msg("Add what shows it: the scan, the note of the call, or the mail."))
     if len(files) > MAX_FILES:
-        yield Problem("files", say("At most %(n)s files.", n=MAX_FILES))
+        yield FieldError("files", msg("At most %(n)s files.", n=MAX_FILES))
     for name, data in files:
         if not data:
-            yield Problem("files", say("%(name)s is empty.", name=name))
+            yield FieldError("files", msg("%(name)s is empty.", name=name))
         elif len(data) > MAX_BYTES:
-            yield Problem("files", say("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20))
+            yield FieldError("files", msg("%(name)s is larger than %(n)s MB.", name=name, n=MAX_BYTES >> 20))
         elif evidence_type(data) is None:
-            yield Problem(
-                "files", say("%(name)s is no whole PDF, PNG or JPEG file, and no text or mail.", name=name)
+            yield FieldError(
+                "files", msg("%(name)s is no whole PDF, PNG or JPEG file, and no text or mail.", name=name)
             )
 
 

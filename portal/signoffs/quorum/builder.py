@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from portal.core.errors import Problem
-from portal.core.i18n.messages import Sentence
+from portal.core.errors import FieldError
+from portal.core.i18n.messages import LazyMessage
 from portal.signoffs.quorum.rules import MAX_CONDITIONS, MAX_DEPTH, PRESETS, Json, parse_rule, per_category
 
 ROOT: Final = "rule"
@@ -181,9 +181,9 @@ def _simplest(condition: dict[str, Any]) -> dict[str, Any]:
 _PLACE: Final = re.compile(r"condition((?:\.of\[\d+\])*)(?:\.(\w+))?")
 
 
-def errors(problems: Iterable[Problem]) -> tuple[dict[str, Sentence], tuple[Problem, ...]]:
+def errors(problems: Iterable[FieldError]) -> tuple[dict[str, LazyMessage], tuple[FieldError, ...]]:
     """The complaints of `as_rule` by the name of their field, and those that are about no field."""
-    found: dict[str, Sentence] = {}
+    found: dict[str, LazyMessage] = {}
     rest = []
     for one in problems:
         place = _PLACE.fullmatch(one.where) if isinstance(one.where, str) else None

@@ -28,7 +28,7 @@ from functools import cached_property
 from itertools import chain
 
 from portal.core.i18n.categories import category_words
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.signoffs.quorum.rules import (
     FORMAT,
     PRESETS,
@@ -48,13 +48,28 @@ from portal.signoffs.quorum.rules import (
 )
 
 __all__ = [
-    "FORMAT", "PRESETS", "Condition", "Json", "Names", "Tally", "Verdict", "Voice", "Voter", "bind_members",
-    "evaluate", "fraction", "joined", "named_members", "parse_rule", "parse_rule_file", "per_category",
+    "FORMAT",
+    "PRESETS",
+    "Condition",
+    "Json",
+    "Names",
+    "Tally",
+    "Verdict",
+    "VoteChoice",
+    "Voter",
+    "bind_members",
+    "evaluate",
+    "fraction",
+    "joined",
+    "named_members",
+    "parse_rule",
+    "parse_rule_file",
+    "per_category",
     "rule_sentence",
-]  # fmt: skip
+]
 
 
-class Voice(StrEnum):
+class VoteChoice(StrEnum):
     """How a member stands in a round; a member that has not answered has none."""
 
     approve = "approve"
@@ -112,8 +127,8 @@ class Condition:
     met: bool
     have: int
     need: int
-    sentence: Sentence
-    missing: Sentence | None
+    sentence: LazyMessage
+    missing: LazyMessage | None
     parts: tuple[Condition, ...] = ()
 
 
@@ -131,7 +146,7 @@ class Verdict:
         return "reached" if self.reached else "not reached"
 
     @property
-    def missing(self) -> tuple[Sentence, ...]:
+    def missing(self) -> tuple[LazyMessage, ...]:
         """One sentence for each condition that is not met."""
         return tuple(condition.missing for condition in self.conditions if condition.missing is not None)
 
@@ -145,23 +160,23 @@ class _Count:
 
     rule: Json
     roll: tuple[Voter, ...]
-    votes: Mapping[str, Voice]
+    votes: Mapping[str, VoteChoice]
 
     @cached_property
-    def _by_voice(self) -> Mapping[Voice | None, list[Voter]]:
-        found: dict[Voice | None, list[Voter]] = defaultdict(list)
+    def _by_voice(self) -> Mapping[VoteChoice | None, list[Voter]]:
+        found: dict[VoteChoice | None, list[Voter]] = defaultdict(list)
         for voter in self.roll:
             found[self.votes.get(voter.member_id)].append(voter)
         return found
 
-    def voters(self, *voices: Voice | None) -> tuple[Voter, ...]:
+    def voters(self, *voices: VoteChoice | None) -> tuple[Voter, ...]:
         return tuple(chain.from_iterable(self._by_voice[voice] for voice in voices))
 
     @cached_property
     def approving(self) -> tuple[Voter, ...]:
         if self.rule["reservations"] == "hold":
-            return self.voters(Voice.approve)
-        return self.voters(Voice.approve, Voice.reserve)
+            return self.voters(VoteChoice.approve)
+        return self.voters(VoteChoice.approve, VoteChoice.reserve)
 
     @cached_property
     def unanswered(self) -> tuple[Voter, ...]:
@@ -169,11 +184,11 @@ class _Count:
 
     @cached_property
     def held(self) -> tuple[Voter, ...]:
-        return self.voters(Voice.reserve) if self.rule["reservations"] == "hold" else ()
+        return self.voters(VoteChoice.reserve) if self.rule["reservations"] == "hold" else ()
 
     def base(self, of: str) -> tuple[Voter, ...]:
-        ignored = Voice.abstain if self.rule["abstentions"] == "ignored" else None
-        answered = self.voters(*(voice for voice in Voice if voice is not ignored))
+        ignored = VoteChoice.abstain if self.rule["abstentions"] == "ignored" else None
+        answered = self.voters(*(voice for voice in VoteChoice if voice is not ignored))
         return answered + self.unanswered if of == "roll" else answered
 
     @cached_property
@@ -182,18 +197,22 @@ class _Count:
             roll=len(self.roll),
             approved=len(self.approving),
             held=len(self.held),
-            declined=len(self.voters(Voice.decline)),
-            abstained=len(self.voters(Voice.abstain)),
+            declined=len(self.voters(VoteChoice.decline)),
+            abstained=len(self.voters(VoteChoice.abstain)),
             unanswered=len(self.unanswered),
         )
 
     @cached_property
     def declines(self) -> int:
-        voices = (Voice.decline, Voice.abstain) if self.rule["abstentions"] == "against" else (Voice.decline,)
+        voices = (
+            (VoteChoice.decline, VoteChoice.abstain)
+            if self.rule["abstentions"] == "against"
+            else (VoteChoice.decline,)
+        )
         return len(self.voters(*voices))
 
 
-def evaluate(rule: Json, roll: Iterable[Voter], votes: Mapping[str, Voice]) -> Verdict:
+def evaluate(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Verdict:
     """Whether the parsed *rule* is reached by *votes* (member id to voice), and what is missing.
 
     The order of the roll and of the votes plays no part; votes of others than the roll's are not counted.
@@ -215,7 +234,9 @@ def _judge(count: _Count, condition: Json) -> Condition:
     if kind == "declines_at_most":
         have, most = count.declines, condition["at_most"]
         missing = (
-            None if have <= most else say_n("%(n)s decline too many", "%(n)s declines too many", have - most)
+            None
+            if have <= most
+            else msg_plural("%(n)s decline too many", "%(n)s declines too many", have - most)
         )
         return Condition(kind, have <= most, have, most, in_words(condition, {}), missing)
     if kind == "works_at_least":
@@ -223,7 +244,7 @@ def _judge(count: _Count, condition: Json) -> Condition:
         missing = (
             None
             if have >= need
-            else say_n(
+            else msg_plural(
                 "approvals that bring %(n)s more work", "approvals that bring %(n)s more works", need - have
             )
         )
@@ -237,7 +258,7 @@ def _judge(count: _Count, condition: Json) -> Condition:
         missing = (
             _more(need - have)
             if kind == "count"
-            else say_n(
+            else msg_plural(
                 "%(n)s more approval from “%(category)s”",
                 "%(n)s more approvals from “%(category)s”",
                 need - have,
@@ -247,8 +268,8 @@ def _judge(count: _Count, condition: Json) -> Condition:
     return Condition(kind, have >= need, have, need, in_words(condition, {}), missing)
 
 
-def _more(n: int) -> Sentence:
-    return say_n("%(n)s more approval", "%(n)s more approvals", n)
+def _more(n: int) -> LazyMessage:
+    return msg_plural("%(n)s more approval", "%(n)s more approvals", n)
 
 
 def _judge_parts(count: _Count, condition: Json) -> Condition:
@@ -277,7 +298,7 @@ def _judge_must_include(count: _Count, condition: Json) -> Condition:
     absent = [member for member in condition["members"] if member not in approving]
     missing = None
     if absent:
-        missing = say(
+        missing = msg(
             "the approval of %(members)s",
             members=joined([member_name(one, names) for one in absent], together=True),
         )
@@ -319,7 +340,7 @@ def _needed(condition: Json, base: int) -> int:
     return max(1, math.ceil(Fraction(condition["at_least"]) * base))
 
 
-def _share_missing(count: _Count, condition: Json, have: int, base: int) -> Sentence:
+def _share_missing(count: _Count, condition: Json, have: int, base: int) -> LazyMessage:
     """How much more is needed of those who have not answered; an answer enlarges the base ``answered``."""
     weighted = condition["by"] == "weight"
     held = _sum(count.held, weighted=weighted)
@@ -331,8 +352,10 @@ def _share_missing(count: _Count, condition: Json, have: int, base: int) -> Sent
         return have + extra >= _needed(condition, base + grown)
 
     if most == 0 or not enough(most):
-        return say("approvals that can come only from members who change their answer")
+        return msg("approvals that can come only from members who change their answer")
     more = bisect_left(range(1, most + 1), True, key=enough) + 1
     if weighted:
-        return say_n("approvals with a weight of %(n)s more", "approvals with a weight of %(n)s more", more)
+        return msg_plural(
+            "approvals with a weight of %(n)s more", "approvals with a weight of %(n)s more", more
+        )
     return _more(more)

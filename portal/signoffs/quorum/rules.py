@@ -13,9 +13,9 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.core.errors import Invalid, Problem
+from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.categories import category_words
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.i18n.salutations import Row
 from portal.core.parsing import json_of
 
@@ -50,7 +50,7 @@ def parse_rule(value: str | Json) -> dict[str, Any]:
     *value* is a preset ("simple majority", "two thirds", "unanimity"), a share of the roll ("2/3",
     "75%"), a number of approvals ("24"), JSON text, a condition, or a whole rule.
 
-    Raises `Invalid`; ``where`` is the path, as in ``condition.of[2].at_least``.
+    Raises `ValidationError`; ``where`` is the path, as in ``condition.of[2].at_least``.
     """
     if isinstance(value, str):
         value = _from_text(value.strip())
@@ -58,7 +58,7 @@ def parse_rule(value: str | Json) -> dict[str, Any]:
         value = {"condition": value}
     problems = _strange(value, "", {"format", "abstentions", "reservations", "condition"})
     if value.get("format", FORMAT) != FORMAT:
-        problems.append(Problem("format", say("The format must be “%(format)s”.", format=FORMAT)))
+        problems.append(FieldError("format", msg("The format must be “%(format)s”.", format=FORMAT)))
     rule: dict[str, Any] = {
         "format": FORMAT,
         "abstentions": _choice(value, "abstentions", ("against", "ignored"), problems, ""),
@@ -67,27 +67,31 @@ def parse_rule(value: str | Json) -> dict[str, Any]:
     }
     if not problems and sum(1 for _ in _each(rule["condition"])) > MAX_CONDITIONS:
         problems.append(
-            Problem("condition", say("A rule has at most %(most)s conditions.", most=MAX_CONDITIONS))
+            FieldError("condition", msg("A rule has at most %(most)s conditions.", most=MAX_CONDITIONS))
         )
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     return rule
 
 
 def parse_rule_file(data: bytes, name: str) -> dict[str, Any]:
     """The rule in a file called *name*: TOML if it ends in ``.toml``, else JSON.
 
-    Raises `Invalid` with the file's name in each ``where``.
+    Raises `ValidationError` with the file's name in each ``where``.
     """
     try:
         text = data.decode("utf-8-sig")
         value = tomllib.loads(text) if name.endswith(".toml") else json_of(text)
     except (ValueError, RecursionError) as error:
-        raise Invalid([Problem(name, say("The file cannot be read: %(error)s", error=str(error)))]) from error
+        raise ValidationError(
+            [FieldError(name, msg("The file cannot be read: %(error)s", error=str(error)))]
+        ) from error
     try:
         return parse_rule(value if isinstance(value, Mapping) else str(value))
-    except Invalid as error:
-        raise Invalid([Problem(f"{name}, {one.where}", one.sentence) for one in error.problems]) from error
+    except ValidationError as error:
+        raise ValidationError(
+            [FieldError(f"{name}, {one.where}", one.sentence) for one in error.problems]
+        ) from error
 
 
 def _from_text(text: str) -> Json:
@@ -101,14 +105,16 @@ def _from_text(text: str) -> Json:
         try:
             value = json_of(text)
         except ValueError as error:
-            raise Invalid([Problem("rule", say("This is not JSON: %(error)s", error=str(error)))]) from error
+            raise ValidationError(
+                [FieldError("rule", msg("This is not JSON: %(error)s", error=str(error)))]
+            ) from error
         if isinstance(value, dict):
             return value
-    raise Invalid(
+    raise ValidationError(
         [
-            Problem(
+            FieldError(
                 "rule",
-                say(
+                msg(
                     "“%(text)s” is no rule; write a share (2/3, 75%%), a number (24) or: %(presets)s.",
                     text=text[:60],
                     presets=", ".join(PRESETS),
@@ -135,13 +141,13 @@ def per_category(categories: Iterable[str], at_least: int = 1) -> dict[str, Any]
 def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
     """The parsed rule with the members that it names by a key (a slug, a number) replaced by their ids.
 
-    Raises `Invalid` for a key that *ids* does not have.
+    Raises `ValidationError` for a key that *ids* does not have.
     """
     missing = [key for key in named_members(rule) if key not in ids]
     if missing:
-        raise Invalid(
+        raise ValidationError(
             [
-                Problem("condition", say("The rule names “%(key)s”, who is not on the roll.", key=key))
+                FieldError("condition", msg("The rule names “%(key)s”, who is not on the roll.", key=key))
                 for key in missing
             ]
         )
@@ -173,20 +179,22 @@ def _each(condition: Json) -> Iterable[Json]:
             yield from _each(one)
 
 
-def _choice(value: Json, key: str, names: Sequence[str], problems: list[Problem], where: str) -> str:
+def _choice(value: Json, key: str, names: Sequence[str], problems: list[FieldError], where: str) -> str:
     one = value.get(key, names[0])
     if one in names:
         return str(one)
-    problems.append(Problem(f"{where}{key}", say("This must be one of: %(names)s.", names=", ".join(names))))
+    problems.append(
+        FieldError(f"{where}{key}", msg("This must be one of: %(names)s.", names=", ".join(names)))
+    )
     return names[0]
 
 
-def _whole(value: Json, key: str, problems: list[Problem], where: str, least: int) -> int:
+def _whole(value: Json, key: str, problems: list[FieldError], where: str, least: int) -> int:
     one = value.get(key)
     if isinstance(one, int) and not isinstance(one, bool) and least <= one <= 10**9:
         return one
     problems.append(
-        Problem(f"{where}.{key}", say("This must be a whole number, %(least)s or more.", least=least))
+        FieldError(f"{where}.{key}", msg("This must be a whole number, %(least)s or more.", least=least))
     )
     return least
 
@@ -211,11 +219,11 @@ def fraction(text: object) -> Fraction | None:
     return result if 0 < result <= 1 else None
 
 
-def _condition(value: object, where: str, problems: list[Problem], depth: int) -> dict[str, Any]:
+def _condition(value: object, where: str, problems: list[FieldError], depth: int) -> dict[str, Any]:
     kind = value.get("kind") if isinstance(value, Mapping) else None
     if not isinstance(value, Mapping) or not isinstance(kind, str) or kind not in _FIELDS:
         problems.append(
-            Problem(f"{where}.kind", say("This must be one of: %(names)s.", names=", ".join(_FIELDS)))
+            FieldError(f"{where}.kind", msg("This must be one of: %(names)s.", names=", ".join(_FIELDS)))
         )
         return {"kind": "all", "of": []}
     problems.extend(_strange(value, f"{where}.", _FIELDS[kind] | {"kind"}))
@@ -231,52 +239,52 @@ def _condition(value: object, where: str, problems: list[Problem], depth: int) -
     if kind == "category_at_least":
         category = value.get("category")
         if not isinstance(category, str) or not category:
-            problems.append(Problem(f"{where}.category", say("Name the category.")))
+            problems.append(FieldError(f"{where}.category", msg("Name the category.")))
         result["category"] = category
     return result
 
 
-def _strange(value: Json, where: str, known: AbstractSet[str]) -> list[Problem]:
+def _strange(value: Json, where: str, known: AbstractSet[str]) -> list[FieldError]:
     return [
-        Problem(f"{where}{key}", say("There is no such field; check the spelling."))
+        FieldError(f"{where}{key}", msg("There is no such field; check the spelling."))
         for key in value
         if key not in known
     ]
 
 
-def _members(value: Json, where: str, problems: list[Problem]) -> list[str]:
+def _members(value: Json, where: str, problems: list[FieldError]) -> list[str]:
     members = value.get("members")
     if isinstance(members, list) and members and all(isinstance(one, str) for one in members):
         return list(dict.fromkeys(members))
-    problems.append(Problem(f"{where}.members", say("List the members, at least one.")))
+    problems.append(FieldError(f"{where}.members", msg("List the members, at least one.")))
     return []
 
 
-def _parts(value: Json, where: str, problems: list[Problem], depth: int) -> list[dict[str, Any]]:
+def _parts(value: Json, where: str, problems: list[FieldError], depth: int) -> list[dict[str, Any]]:
     parts = value.get("of")
     if not isinstance(parts, list) or not parts:
-        problems.append(Problem(f"{where}.of", say("List the conditions, at least one.")))
+        problems.append(FieldError(f"{where}.of", msg("List the conditions, at least one.")))
         return []
     if depth >= MAX_DEPTH:
         problems.append(
-            Problem(f"{where}.of", say("Conditions may be nested %(most)s deep.", most=MAX_DEPTH))
+            FieldError(f"{where}.of", msg("Conditions may be nested %(most)s deep.", most=MAX_DEPTH))
         )
         return []
     return [_condition(one, f"{where}.of[{n}]", problems, depth + 1) for n, one in enumerate(parts, 1)]
 
 
-def _share(value: Json, where: str, problems: list[Problem]) -> dict[str, Any]:
+def _share(value: Json, where: str, problems: list[FieldError]) -> dict[str, Any]:
     bounds = [key for key in ("at_least", "more_than") if key in value]
     result: dict[str, Any] = {"kind": "share"}
     if len(bounds) != 1:
-        problems.append(Problem(where, say("A share is “at_least” or “more_than”, one of the two.")))
+        problems.append(FieldError(where, msg("A share is “at_least” or “more_than”, one of the two.")))
     else:
         part = fraction(value[bounds[0]])
         if part is None or (part == 1 and bounds[0] == "more_than"):
             problems.append(
-                Problem(
+                FieldError(
                     f"{where}.{bounds[0]}",
-                    say("Write the share as a fraction or a percentage (text, in JSON): “2/3” or “75%”."),
+                    msg("Write the share as a fraction or a percentage (text, in JSON): “2/3” or “75%”."),
                 )
             )
         result[bounds[0]] = "1" if part is None else str(part)
@@ -286,7 +294,7 @@ def _share(value: Json, where: str, problems: list[Problem]) -> dict[str, Any]:
 
 
 @dataclass(frozen=True)
-class Names(Sentence):
+class Names(LazyMessage):
     """A member's name, in the reader's language where there is one."""
 
     names: Mapping[str, str] = field(default_factory=dict)
@@ -302,47 +310,49 @@ NamesById = Mapping[str, Mapping[str, str] | None]
 """Names by language, by member id; None for a member whose name the reader must not see."""
 
 
-def rule_sentence(rule: Json, names: NamesById | None = None) -> Sentence:
+def rule_sentence(rule: Json, names: NamesById | None = None) -> LazyMessage:
     """The whole parsed rule in words; *names* gives the names (by language) of members it mentions."""
-    return say(
+    return msg(
         "The letter is carried when %(condition)s. %(abstentions)s %(reservations)s",
         condition=in_words(rule["condition"], names or {}),
-        abstentions=say("Abstentions count as declining.")
+        abstentions=msg("Abstentions count as declining.")
         if rule["abstentions"] == "against"
-        else say("Whoever abstains is left out of the count."),
-        reservations=say("An approval with a reservation counts as an approval.")
+        else msg("Whoever abstains is left out of the count."),
+        reservations=msg("An approval with a reservation counts as an approval.")
         if rule["reservations"] == "count"
-        else say("An approval with a reservation counts once the reservation is lifted."),
+        else msg("An approval with a reservation counts once the reservation is lifted."),
     )
 
 
-def in_words(condition: Json, names: NamesById) -> Sentence:
+def in_words(condition: Json, names: NamesById) -> LazyMessage:
     """One condition in words, as it stands after "when"; *names* by member id."""
     kind = condition["kind"]
     if kind == "count":
-        return say_n(
+        return msg_plural(
             "at least %(n)s member approves", "at least %(n)s members approve", condition["at_least"]
         )
     if kind == "share":
         return _share_in_words(condition)
     if kind == "category_at_least":
-        return say_n(
+        return msg_plural(
             "at least %(n)s member of the category “%(category)s” approves",
             "at least %(n)s members of the category “%(category)s” approve",
             condition["at_least"],
             category=category_words(condition["category"]),
         )
     if kind == "must_include":
-        return say_n(
+        return msg_plural(
             "%(members)s approves",
             "%(members)s approve",
             len(condition["members"]),
             members=_members_in_words(condition["members"], names),
         )
     if kind == "declines_at_most":
-        return say_n("at most %(n)s member declines", "at most %(n)s members decline", condition["at_most"])
+        return msg_plural(
+            "at most %(n)s member declines", "at most %(n)s members decline", condition["at_most"]
+        )
     if kind == "works_at_least":
-        return say_n(
+        return msg_plural(
             "the members who approve list at least %(n)s work",
             "the members who approve list at least %(n)s works",
             condition["at_least"],
@@ -351,50 +361,50 @@ def in_words(condition: Json, names: NamesById) -> Sentence:
     return joined(parts, together=kind == "all")
 
 
-def bracketed(condition: Json, sentence: Sentence) -> Sentence:
+def bracketed(condition: Json, sentence: LazyMessage) -> LazyMessage:
     """Brackets around a part that has parts itself, so that "a and b or c" cannot be read two ways."""
     if condition["kind"] in {"all", "any"} and len(condition["of"]) > 1:
-        return say("(%(condition)s)", condition=sentence)
+        return msg("(%(condition)s)", condition=sentence)
     return sentence
 
 
-def _share_in_words(condition: Json) -> Sentence:
+def _share_in_words(condition: Json) -> LazyMessage:
     part = condition.get("at_least") or condition["more_than"]
     weight = condition["by"] == "weight"
     if condition["of"] == "roll":
-        base = say("the weight of all members on the roll") if weight else say("all members on the roll")
+        base = msg("the weight of all members on the roll") if weight else msg("all members on the roll")
     else:
-        base = say("the weight of those who answered") if weight else say("those who answered")
+        base = msg("the weight of those who answered") if weight else msg("those who answered")
     if "more_than" in condition:
-        return say("more than %(part)s of %(base)s approve", part=part, base=base)
+        return msg("more than %(part)s of %(base)s approve", part=part, base=base)
     if part == "1":
-        return say("the whole of %(base)s approve", base=base)
-    return say("at least %(part)s of %(base)s approve", part=part, base=base)
+        return msg("the whole of %(base)s approve", base=base)
+    return msg("at least %(part)s of %(base)s approve", part=part, base=base)
 
 
-def joined(sentences: Sequence[Sentence], *, together: bool) -> Sentence:
+def joined(sentences: Sequence[LazyMessage], *, together: bool) -> LazyMessage:
     """Sentences as one: "a and b", or "a or b"."""
     result = sentences[0]
     for one in sentences[1:]:
         if together:
-            result = say("%(first)s and %(second)s", first=result, second=one)
+            result = msg("%(first)s and %(second)s", first=result, second=one)
         else:
-            result = say("%(first)s or %(second)s", first=result, second=one)
+            result = msg("%(first)s or %(second)s", first=result, second=one)
     return result
 
 
-def member_name(member: str, names: NamesById) -> Sentence:
+def member_name(member: str, names: NamesById) -> LazyMessage:
     """A member's name as a sentence; its id where *names* does not have it."""
     return Names(member, names=names.get(member) or {})
 
 
-def _members_in_words(ids: Sequence[str], names: NamesById) -> Sentence:
+def _members_in_words(ids: Sequence[str], names: NamesById) -> LazyMessage:
     """The members by name; those the reader must not see by their number."""
     hidden = [member for member in ids if member in names and names[member] is None]
     shown = [member_name(member, names) for member in ids if member not in hidden]
     if hidden:
         shown.append(
-            say_n(
+            msg_plural(
                 "a member named by the association",
                 "%(n)s members named by the association",
                 len(hidden),

@@ -20,7 +20,7 @@ from itertools import product
 from math import prod
 from typing import Final
 
-from portal.signoffs.quorum.evaluation import Voice, Voter, evaluate
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate
 from portal.signoffs.quorum.rules import Json
 
 MAX_WAYS: Final = 64
@@ -50,14 +50,14 @@ class _Sum:
         return sum(self.brings[member] for member in chosen) >= self.missing
 
 
-def fewest_more(rule: Json, roll: Iterable[Voter], votes: Mapping[str, Voice]) -> Fewest | None:
+def fewest_more(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Fewest | None:
     """How many further approvals are needed; None where not even all that may still come are enough."""
     voters = tuple(roll)
     if evaluate(rule, voters, votes).reached:
         return Fewest(0, 0)
     ways, count = _ways(rule["condition"]), _Standing(rule, voters, votes)
     if ways is None:
-        everybody = {**votes, **{voter.member_id: Voice.approve for voter in count.helpers}}
+        everybody = {**votes, **{voter.member_id: VoteChoice.approve for voter in count.helpers}}
         return Fewest(1, len(count.helpers)) if evaluate(rule, voters, everybody).reached else None
     found = [bounds for way in ways if (bounds := count.bounds(way)) is not None]
     return Fewest(min(one.least for one in found), min(one.most for one in found)) if found else None
@@ -84,11 +84,11 @@ def _ways(condition: Json) -> list[tuple[Json, ...]] | None:
 class _Standing:
     """The roll as it stands, and who may still approve."""
 
-    def __init__(self, rule: Json, voters: Sequence[Voter], votes: Mapping[str, Voice]) -> None:
+    def __init__(self, rule: Json, voters: Sequence[Voter], votes: Mapping[str, VoteChoice]) -> None:
         self.rule, self.voters, self.votes = rule, voters, votes
         holds = rule["reservations"] == "hold"
-        waits = {None, Voice.reserve} if holds else {None}
-        counts = {Voice.approve} if holds else {Voice.approve, Voice.reserve}
+        waits = {None, VoteChoice.reserve} if holds else {None}
+        counts = {VoteChoice.approve} if holds else {VoteChoice.approve, VoteChoice.reserve}
         self.helpers = [voter for voter in voters if votes.get(voter.member_id) in waits]
         self.approving = [voter for voter in voters if votes.get(voter.member_id) in counts]
 
@@ -169,8 +169,8 @@ class _Standing:
 
         part = Fraction(condition.get("at_least") or condition["more_than"])
         answered = condition["of"] == "answered"
-        out: set[Voice | None] = {None} if answered else set()
-        out |= {Voice.abstain} if self.rule["abstentions"] == "ignored" else set()
+        out: set[VoteChoice | None] = {None} if answered else set()
+        out |= {VoteChoice.abstain} if self.rule["abstentions"] == "ignored" else set()
         base = [voter for voter in self.voters if self.votes.get(voter.member_id) not in out]
         if size(base) == 0:  # the first approval is the whole of those who answered
             return _Sum({voter.member_id: size([voter]) for voter in self.helpers}, 1)

@@ -10,7 +10,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.signoffs.receipts.document import LOGGED
 
 
@@ -19,7 +19,7 @@ def checkpoint_for(key: log.LogKey, receipt: Mapping[str, Any]) -> dict[str, str
 
     Empty where the log may not be signed: a company has to hear of an act in its name all the same.
     """
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     try:
         signed = db.read(_covering, act, receipt["signoff_id"]) or db.run(log.sign_checkpoint, act, key=key)
     except log.Inconsistent:
@@ -27,6 +27,6 @@ def checkpoint_for(key: log.LogKey, receipt: Mapping[str, Any]) -> dict[str, str
     return {"checkpoint": signed.text}
 
 
-def _covering(session: Session, _act: Act, signoff_id: str) -> log.SignedCheckpoint | None:
+def _covering(session: Session, _act: Actor, signoff_id: str) -> log.SignedCheckpoint | None:
     latest, position = log.latest_checkpoint(session), log.position_of(session, LOGGED, signoff_id)
     return latest if latest and position is not None and position < latest.size else None

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from portal.core.actor import Act, Factor, about_of
+from portal.core.actor import Actor, Factor, step_up_binding
 from portal.core.digest import canonical, digest_of
 
 ACT_FORMAT: Final = "rensho/signoff/1"
@@ -25,7 +25,7 @@ LOGGED: Final = "signoffs:signoff:placed"
 
 
 @dataclass(frozen=True)
-class Shown:
+class DisplayedDigests:
     """The digests of what was on the screen; ``submission`` is None where no works list was submitted."""
 
     revision: str
@@ -43,16 +43,16 @@ def instant(at: datetime) -> str:
     return at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
-def about(round_id: str, shown: Shown) -> str:
+def about(round_id: str, shown: DisplayedDigests) -> str:
     """What the proof for a sign-off is bound to: the round, and all that was on the screen."""
-    return about_of(round_id, *shown.as_json().values())
+    return step_up_binding(round_id, *shown.as_json().values())
 
 
 def _factor(factor: Factor) -> dict[str, Any]:
     return {"kind": factor.kind.value, "at": instant(factor.at), **factor.detail}
 
 
-def _proof(act: Act) -> dict[str, Any] | None:
+def _proof(act: Actor) -> dict[str, Any] | None:
     """With what the person proved, for this act only, who they are; *about* is the digest it was bound to."""
     if act.proof is None:
         return None
@@ -61,7 +61,7 @@ def _proof(act: Act) -> dict[str, Any] | None:
 
 
 def evidence(
-    act: Act, authority: Mapping[str, Any] | None, read_at: datetime | None = None
+    act: Actor, authority: Mapping[str, Any] | None, read_at: datetime | None = None
 ) -> dict[str, Any]:
     """Who acted, from where and how proven; *read_at* is when the person said it had read the text.
 
@@ -85,7 +85,7 @@ def evidence(
 
 
 def signoff_act(
-    act: Act,
+    act: Actor,
     *,
     signoff_id: str,
     salt: str,
@@ -96,7 +96,7 @@ def signoff_act(
     reason: str,
     consents: Mapping[str, Any] | None,
     reservation: Mapping[str, Any] | None,
-    shown: Shown,
+    shown: DisplayedDigests,
     submission: Mapping[str, Any] | None,
     read_at: datetime | None,
     authority: Mapping[str, Any] | None,
@@ -135,7 +135,7 @@ def signoff_act(
 
 
 def countersignature_act(
-    act: Act,
+    act: Actor,
     *,
     countersignature_id: str,
     salt: str,

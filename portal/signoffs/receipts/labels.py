@@ -10,45 +10,45 @@ from datetime import datetime
 from typing import Any, Final
 
 from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import Sentence, say, text_in
+from portal.core.i18n.messages import LazyMessage, msg, text_in
 
-ANSWERS: Final[Mapping[str, Sentence]] = {
-    "approve": say("approves"),
-    "approve_with_reservation": say("approves with a reservation"),
-    "abstain": say("abstains"),
-    "decline": say("declines"),
-    "withdraw": say("has withdrawn its answer"),
+ANSWERS: Final[Mapping[str, LazyMessage]] = {
+    "approve": msg("approves"),
+    "approve_with_reservation": msg("approves with a reservation"),
+    "abstain": msg("abstains"),
+    "decline": msg("declines"),
+    "withdraw": msg("has withdrawn its answer"),
 }
 """What the company does, by `model.Decision`."""
 
 
-FACTORS: Final[Mapping[str, Sentence]] = {
-    "password": say("Password"),
-    "passkey": say("Passkey"),
-    "totp": say("Authenticator app"),
-    "recovery": say("Recovery code"),
-    "oidc": say("Company’s account"),
+FACTORS: Final[Mapping[str, LazyMessage]] = {
+    "password": msg("Password"),
+    "passkey": msg("Passkey"),
+    "totp": msg("Authenticator app"),
+    "recovery": msg("Recovery code"),
+    "oidc": msg("Company’s account"),
 }
 """With what somebody proved who they are, by `kernel.act.FactorKind`."""
-_NAMING: Final[Mapping[str, Sentence]] = {
-    "public": say("publicly"),
-    "addressee": say("to the addressee only"),
-    "unnamed": say("not at all"),
+_NAMING: Final[Mapping[str, LazyMessage]] = {
+    "public": msg("publicly"),
+    "addressee": msg("to the addressee only"),
+    "unnamed": msg("not at all"),
 }
-_LISTING: Final[Mapping[str, Sentence]] = {**_NAMING, "withheld": say("nowhere")}
-CONSENTS: Final[Mapping[str, Sentence]] = {
-    "text": say("The text"),
-    "mandate": say("The mandate"),
-    "naming": say("Naming"),
-    "listing": say("Listing of works"),
-    "corrections": say("Corrections"),
+_LISTING: Final[Mapping[str, LazyMessage]] = {**_NAMING, "withheld": msg("nowhere")}
+CONSENTS: Final[Mapping[str, LazyMessage]] = {
+    "text": msg("The text"),
+    "mandate": msg("The mandate"),
+    "naming": msg("Naming"),
+    "listing": msg("Listing of works"),
+    "corrections": msg("Corrections"),
 }
-GIVEN: Final[Mapping[str, Mapping[Any, Sentence]]] = {
-    "text": {True: say("given")},
-    "mandate": {True: say("given")},
+GIVEN: Final[Mapping[str, Mapping[Any, LazyMessage]]] = {
+    "text": {True: msg("given")},
+    "mandate": {True: msg("given")},
     "naming": _NAMING,
     "listing": _LISTING,
-    "corrections": {True: say("allowed"), False: say("not allowed")},
+    "corrections": {True: msg("allowed"), False: msg("not allowed")},
 }
 """What was answered to each of the consents (`consents.Consents.as_json`)."""
 
@@ -58,52 +58,52 @@ def names_of(names: Mapping[str, str]) -> str:
     return " / ".join(dict.fromkeys(names.values()))
 
 
-def answered(receipt: Mapping[str, Any], language: str) -> list[tuple[Sentence, str]]:
+def answered(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
     """What a receipt is about, in a few lines."""
     return [
-        (say("Company"), names_of(receipt["act"]["member"]["names"])),
-        (say("Letter"), str(text_in(receipt["subject"], language))),
-        (say("Revision"), str(receipt["revision"]["number"])),
+        (msg("Company"), names_of(receipt["act"]["member"]["names"])),
+        (msg("Letter"), str(text_in(receipt["subject"], language))),
+        (msg("Revision"), str(receipt["revision"]["number"])),
         *placed(receipt, language),
     ]
 
 
-def placed(receipt: Mapping[str, Any], language: str) -> list[tuple[Sentence, str]]:
+def placed(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
     """Which answer was placed, by whom and when."""
     act = receipt["act"]
     recorded = act.get("recorded")
     person = recorded["said_by"] if recorded else act["evidence"]["person"]
     lines = [
-        (say("Answer"), ANSWERS[act["decision"]].render(language)),
-        (say("Answered by"), str(person["name"])),
-        (say("Placed"), _time(act["evidence"]["signed_at"], language)),
+        (msg("Answer"), ANSWERS[act["decision"]].render(language)),
+        (msg("Answered by"), str(person["name"])),
+        (msg("Placed"), _time(act["evidence"]["signed_at"], language)),
     ]
     if recorded:
         staff = [recorded[part]["person"]["name"] for part in ("entered", "confirmed")]
-        lines.append((say("Recorded by the association’s staff"), ", ".join(staff)))
+        lines.append((msg("Recorded by the association’s staff"), ", ".join(staff)))
     return lines
 
 
-def verified(receipt: Mapping[str, Any], language: str) -> list[tuple[Sentence, str]]:
+def verified(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
     """On what authority, prepared by whom and with which proofs the answer was placed; no empty lines."""
     act = receipt["act"]
     if act.get("recorded"):  # the evidence is then of the staff who recorded it, not of the company's person
         office = act["recorded"]["said_by"].get("office")
-        return [(say("On what authority"), str(office))] if office else []
+        return [(msg("On what authority"), str(office))] if office else []
     evidence, prepared = act["evidence"], act.get("prepared")
     record, proof = evidence.get("authority_record") or {}, evidence.get("proof") or {}
     checked = (
         f"{record['verified_by'] or ''} {_time(record['verified_at'], language)}".strip() if record else ""
     )
     told = [
-        (say("On what authority"), evidence.get("authority") or ""),
-        (say("Authority verified by"), checked),
+        (msg("On what authority"), evidence.get("authority") or ""),
+        (msg("Authority verified by"), checked),
         (
-            say("Prepared by"),
+            msg("Prepared by"),
             f"{prepared['person']['name']} {_time(prepared['at'], language)}" if prepared else "",
         ),
-        (say("Signed in with"), _factors(evidence.get("signed_in_with") or (), language)),
-        (say("Confirmed for this act with"), _factors(proof.get("factors") or (), language)),
+        (msg("Signed in with"), _factors(evidence.get("signed_in_with") or (), language)),
+        (msg("Confirmed for this act with"), _factors(proof.get("factors") or (), language)),
     ]
     return [(name, str(value)) for name, value in told if value]
 

@@ -17,7 +17,7 @@ from portal.drafting.text import document
 from portal.drafting.text.markup import SpanKind, spans
 from portal.drafting.text.redline import Change, Line, Piece
 from portal.drafting.text.redline_pdf import FRAME, INK, PAGE, SIZE, WIDTH, passage, printable, small
-from portal.lib.pdf.canvas import BLACK, GREY, Sheet, sans, serif
+from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, sans, serif
 from portal.lib.pdf.metadata import About, Attachment
 from portal.lib.pdf.pagination import Block, NewPage, Text, draw, paginate
 from portal.lib.pdf.tables import Column, Look, Table
@@ -58,7 +58,7 @@ def _render(proof: Mapping[str, Any], wording: Wording) -> bytes:
         language=language,
         made_at=datetime.fromisoformat(receipt["act"]["evidence"]["signed_at"]),
     )
-    sheet = Sheet(about, PAGE)
+    sheet = PdfCanvas(about, PAGE)
     description = wording.format_phrase("attachment")
     sheet.attach(
         Attachment(ATTACHMENT_NAME, "application/json", "Source", description, canonical(dict(proof)))
@@ -181,7 +181,7 @@ def _build_table(title_key: str, rows: Iterable[_Row], wording: Wording) -> Tabl
     return Table([Column(title, 134, "left", GREY), Column("", WIDTH - 134)], cells, look, before=10, after=4)
 
 
-def _draw_footer(title: str, wording: Wording, sheet: Sheet, page: int, pages: int) -> None:
+def _draw_footer(title: str, wording: Wording, sheet: PdfCanvas, page: int, pages: int) -> None:
     style = sans(wording.language)
     page_label = printable(wording.format_phrase("page", page=page, pages=pages), wording.language)
     with sheet.artifact("Pagination"):

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta, timezone
 from typing import Final, NamedTuple
 
 from portal.core.i18n.dates import Style, write_instant
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 
 
 class ReceiptPhrase(NamedTuple):
@@ -134,7 +134,7 @@ class CatalogueWording(Wording):
     """
 
     def format_phrase(self, key: str, **values: object) -> str:
-        return Sentence(PHRASES[key].en, values).render(self.language)
+        return LazyMessage(PHRASES[key].en, values).render(self.language)
 
     def format_time(self, timestamp: str) -> str:
         return " ".join(write_instant(datetime.fromisoformat(timestamp), Style(self.language, "UTC")))

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from portal.core.errors import Refused
-from portal.core.i18n.messages import LANGUAGES, say
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import LANGUAGES, msg
 from portal.signoffs.receipts import layout_v1
 from portal.signoffs.receipts.pdf import LAYOUTS
 from portal.signoffs.receipts.verification import Proved, Step, check
@@ -22,14 +22,14 @@ def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
     proved = check(document, vkey)
     same = proved.holds and data in _render_candidates(document)
     seen = (
-        say("They are just what the portal prints for this answer.")
+        msg("They are just what the portal prints for this answer.")
         if same
-        else say(
+        else msg(
             "They are not what this program prints for the file embedded in the PDF. "
             "Believe that file, not the pages: take it out and check it alone."
         )
     )
-    return replace(proved, steps=(*proved.steps, Step("pages", say("The pages"), holds=same, seen=seen)))
+    return replace(proved, steps=(*proved.steps, Step("pages", msg("The pages"), holds=same, seen=seen)))
 
 
 def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:
@@ -47,5 +47,11 @@ def _try_render(
 ) -> bytes | None:
     try:
         return render(document, language)
-    except (Refused, KeyError, TypeError, AttributeError, ValueError):  # data that this layout cannot print
+    except (
+        PortalError,
+        KeyError,
+        TypeError,
+        AttributeError,
+        ValueError,
+    ):  # data that this layout cannot print
         return None

@@ -12,7 +12,7 @@ from typing import Any, Final
 from portal.audit import commitment, merkle
 from portal.audit.signed_note import NoteError, TlogProof, Verifier
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.signoffs.receipts.document import LOGGED, PROOF_FORMAT, verify_receipt
 from portal.signoffs.receipts.labels import answered
 
@@ -20,8 +20,8 @@ _BROKEN: Final = (KeyError, TypeError, AttributeError, ValueError, RecursionErro
 """What reading a file raises that somebody else has put together."""
 
 
-HOLDS: Final = say("The log holds exactly the answer in this receipt.")
-HOLDS_NOT: Final = say("Not proved: this file does not show that the log holds this answer.")
+HOLDS: Final = msg("The log holds exactly the answer in this receipt.")
+HOLDS_NOT: Final = msg("Not proved: this file does not show that the log holds this answer.")
 
 
 @dataclass(frozen=True)
@@ -29,9 +29,9 @@ class Step:
     """One thing that was tried: what it is about, whether it holds, and what was seen."""
 
     name: str
-    title: Sentence
+    title: LazyMessage
     holds: bool
-    seen: Sentence
+    seen: LazyMessage
 
 
 @dataclass(frozen=True)
@@ -67,33 +67,35 @@ def check(document: Mapping[str, Any], vkey: str) -> Proved:
     steps = (
         _step(
             "receipt",
-            say("The receipt"),
+            msg("The receipt"),
             lambda: document["format"] == PROOF_FORMAT and verify_receipt(document["receipt"]),
-            say(
+            msg(
                 "Answer, consents and all that was printed around the text have the digests they should have."
             ),
-            say("Something in it was changed, or it is no receipt: the digests do not fit."),
+            msg("Something in it was changed, or it is no receipt: the digests do not fit."),
         ),
         _step(
             "text",
-            say("The text of the letter"),
+            msg("The text of the letter"),
             lambda: _is_the_text(document),
-            say("It is in the file, and is the one that was on the signatory’s screen."),
-            say("The text in the file is not the one that was answered."),
+            msg("It is in the file, and is the one that was on the signatory’s screen."),
+            msg("The text in the file is not the one that was answered."),
         ),
         _step(
             "opening",
-            say("The entry in the log"),
+            msg("The entry in the log"),
             lambda: _speaks_of_it(document),
-            say("It speaks of exactly this answer."),
-            say("It does not speak of this answer."),
+            msg("It speaks of exactly this answer."),
+            msg("It does not speak of this answer."),
         ),
         _logged(document, vkey),
     )
     return Proved(document, steps)
 
 
-def _step(name: str, title: Sentence, holds: Callable[[], Any], good: Sentence, bad: Sentence) -> Step:
+def _step(
+    name: str, title: LazyMessage, holds: Callable[[], Any], good: LazyMessage, bad: LazyMessage
+) -> Step:
     try:
         held = bool(holds())
     except (NoteError, *_BROKEN):
@@ -122,27 +124,29 @@ def _speaks_of_it(document: Mapping[str, Any]) -> bool:
 
 def _logged(document: Mapping[str, Any], vkey: str) -> Step:
     """The entry is under a checkpoint that the key has signed."""
-    name, title = "log", say("The log’s signature")
+    name, title = "log", msg("The log’s signature")
     try:
         if set(document) != {"format", "receipt", "text", "opening", "proof", "vkey"}:
             return Step(
-                name, title, holds=False, seen=say("There is more in the file than belongs to a receipt.")
+                name, title, holds=False, seen=msg("There is more in the file than belongs to a receipt.")
             )
         if document["vkey"] != vkey.strip():
             return Step(
                 name,
                 title,
                 holds=False,
-                seen=say("The receipt names another key than the one it is checked with."),
+                seen=msg("The receipt names another key than the one it is checked with."),
             )
         proof = TlogProof.parse(document["proof"])
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra or b""), Verifier.parse(vkey.strip()))
     except NoteError as error:
         return Step(name, title, holds=False, seen=error.sentence)
     except _BROKEN:
-        return Step(name, title, holds=False, seen=say("There is no proof in the file."))
-    seen = say(
+        return Step(name, title, holds=False, seen=msg("There is no proof in the file."))
+    seen = msg(
         "%(origin)s has signed for its first %(size)s entries; this one is number %(index)s of them.",
-        origin=checkpoint.origin, size=checkpoint.size, index=proof.index + 1,
-    )  # fmt: skip
+        origin=checkpoint.origin,
+        size=checkpoint.size,
+        index=proof.index + 1,
+    )
     return Step(name, title, holds=True, seen=seen)

@@ -16,15 +16,15 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require, system_act
+from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Invalid, Problem
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally
-from portal.signoffs.amendment_rules import Bearing
+from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import Frozen, RoundView
 from portal.signoffs.models import (
     COUNTERSIGNING_MOVES,
@@ -49,12 +49,12 @@ Rule = str | Mapping[str, Any]
 # --- closing --------------------------------------------------------------------------------------
 
 
-def close_round(session: Session, act: Act, *, round_id: str) -> RoundView:
+def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """Declare the round carried before its deadline. Raises `Conflict` with what is missing otherwise.
 
     A round that is past its deadline is closed as the deadline would have closed it.
     """
-    require(act, Permission.round_close)
+    require_permission(act, Permission.round_close)
     row = db.lock(session, Round, round_id)
     drafting.hold(session, row.letter_id)
     view = tally.round_view(session, row)
@@ -66,54 +66,56 @@ def close_round(session: Session, act: Act, *, round_id: str) -> RoundView:
     verdict = tally.verdict(session, round_id, act.at)
     if row.state is RoundState.open and not verdict.reached:
         raise Conflict(
-            say("The quorum is not reached; still missing: %(missing)s.", missing=_listed(verdict.missing))
+            msg("The quorum is not reached; still missing: %(missing)s.", missing=_listed(verdict.missing))
         )
     return _carry(session, act, row)
 
 
-def _require_heard(session: Session, act: Act, view: RoundView) -> None:
+def _require_heard(session: Session, act: Actor, view: RoundView) -> None:
     """Nobody closes early while an approval waits for the time to object: the company would drop out."""
     if view.state is RoundState.open and view.amendments:
         how = tally.bearings(session, view.id, tally.answers(session, view.id), act.at)
-        if Bearing.waits in how.values():
+        if AnswerValidity.waits in how.values():
             raise Conflict(
-                say("The text was corrected, and members may still object. Close the vote after that.")
+                msg("The text was corrected, and members may still object. Close the vote after that.")
             )
 
 
-def cancel_round(session: Session, act: Act, *, round_id: str, reason: str) -> RoundView:
+def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) -> RoundView:
     """End an open round without a result; everybody on the roll is told the reason."""
-    require(act, Permission.round_cancel)
+    require_permission(act, Permission.round_cancel)
     row = db.lock(session, Round, round_id)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
-        raise Invalid([Problem("reason", say("Say why, in at most %(most)s characters.", most=MAX_REASON))])
+        raise ValidationError(
+            [FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))]
+        )
     return _cancel(session, act, row, reason)
 
 
-def close_due(session: Session, act: Act, round_id: str) -> RoundView:
+def close_due(session: Session, act: Actor, round_id: str) -> RoundView:
     """What the deadline does: carried where the quorum is reached, lapsed where not.
 
     A round whose text is no longer the letter's latest revision is cancelled, at any time. A round that
     is not due is left alone.
     """
-    require(act, Permission.round_close)
+    require_permission(act, Permission.round_close)
     row = db.lock(session, Round, round_id)
     drafting.hold(session, row.letter_id)
     return _close_due(session, act, row)
 
 
-def close_if_over(session: Session, act: Act, row: Round) -> None:
+def close_if_over(session: Session, act: Actor, row: Round) -> None:
     """End a round whose deadline has passed, before an act of a member changes how it stood then.
 
     For this room; the round's row is locked. The worker may be late by a minute, and the deadline is not.
     """
     if row.state is RoundState.open and act.at >= row.deadline:
         drafting.hold(session, row.letter_id)
-        _close_due(session, system_act(act.at, act.language), row)
+        _close_due(session, system_actor(act.at, act.language), row)
 
 
-def _close_due(session: Session, act: Act, row: Round) -> RoundView:
+def _close_due(session: Session, act: Actor, row: Round) -> RoundView:
     view = tally.round_view(session, row)
     if row.state is not RoundState.open:
         return view
@@ -136,7 +138,7 @@ def _close_due(session: Session, act: Act, row: Round) -> RoundView:
     return view
 
 
-def _carry(session: Session, act: Act, row: Round) -> RoundView:
+def _carry(session: Session, act: Actor, row: Round) -> RoundView:
     _end(row, act, RoundState.carried)
     session.add(
         Countersigning(round_id=row.id, state=CountersigningState.open, quorum_lost=False, opened_at=act.at)
@@ -159,7 +161,7 @@ def _carry(session: Session, act: Act, row: Round) -> RoundView:
     return view
 
 
-def _cancel(session: Session, act: Act, row: Round, why: str | CloseCode) -> RoundView:
+def _cancel(session: Session, act: Actor, row: Round, why: str | CloseCode) -> RoundView:
     """*why*: staff's words, or a code that every reader gets in its own language."""
     _end(row, act, RoundState.cancelled)
     code, reason = (why, None) if isinstance(why, CloseCode) else (None, why)
@@ -178,26 +180,26 @@ def _cancel(session: Session, act: Act, row: Round, why: str | CloseCode) -> Rou
     return view
 
 
-def abandon_letter(session: Session, act: Act, *, letter_id: str) -> None:
+def abandon_letter(session: Session, act: Actor, *, letter_id: str) -> None:
     """Give the letter up; a vote that is open on it ends, and the members are told.
 
     Raises `Conflict` once the letter has its number: what is issued stays issued.
     """
-    require(act, Permission.letter_abandon)
+    require_permission(act, Permission.letter_abandon)
     drafting.letter_of(session, letter_id)
     query = sa.select(Round.id).where(Round.letter_id == letter_id).order_by(Round.number)
     # Locked before the letter, as everywhere: whoever reserves the letter holds its carried round.
     rows = [db.lock(session, Round, round_id) for round_id in session.scalars(query).all()]
     if any(row.frozen_at is not None for row in rows):
-        raise Conflict(say("The letter has its number already; it cannot be given up any more."))
+        raise Conflict(msg("The letter has its number already; it cannot be given up any more."))
     drafting.abandon(session, act, letter_id=letter_id)
     for row in rows:
         if row.state is RoundState.open:
             _cancel(session, act, row, CloseCode.abandoned)
 
 
-def _end(row: Round, act: Act, state: RoundState) -> None:
-    row.state = move(ROUND_MOVES, row.state, state, say("This vote"))
+def _end(row: Round, act: Actor, state: RoundState) -> None:
+    row.state = transition(ROUND_MOVES, row.state, state, msg("This vote"))
     row.closed_at, row.closed_by = act.at, act.person_id
 
 
@@ -205,23 +207,23 @@ def _roll_ids(session: Session, row: Round) -> list[str]:
     return list(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id)))
 
 
-def _listed(sentences: tuple[Sentence, ...]) -> Sentence:
+def _listed(sentences: tuple[LazyMessage, ...]) -> LazyMessage:
     result = sentences[0]
     for one in sentences[1:]:
-        result = say("%(first)s; %(second)s", first=result, second=one)
+        result = msg("%(first)s; %(second)s", first=result, second=one)
     return result
 
 
-def due_rounds(session: Session, act: Act) -> tuple[str, ...]:
+def due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
     """The open rounds that `close_due` would close now."""
-    require(act, Permission.round_close)
+    require_permission(act, Permission.round_close)
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open).order_by(Round.deadline))
     return tuple(
         row.id for row in rows if row.deadline <= act.at or tally.round_view(session, row).superseded
     )
 
 
-def close_due_rounds(act: Act) -> int:
+def close_due_rounds(act: Actor) -> int:
     """The worker's: close every round that is due, each in its own transaction; how many."""
     due = db.read(due_rounds, act)
     for round_id in due:
@@ -233,12 +235,12 @@ def close_due_rounds(act: Act) -> int:
 
 
 def refuse_countersigning(
-    session: Session, act: Act, row: Round, *, reason: str | None, quorum_lost: bool = False
+    session: Session, act: Actor, row: Round, *, reason: str | None, quorum_lost: bool = False
 ) -> None:
     """Send the carried letter back to drafting (for this room; the round's row is locked)."""
     part = session.get_one(Countersigning, row.id)
-    part.state = move(
-        COUNTERSIGNING_MOVES, part.state, CountersigningState.refused, say("The officers’ part")
+    part.state = transition(
+        COUNTERSIGNING_MOVES, part.state, CountersigningState.refused, msg("The officers’ part")
     )
     part.quorum_lost, part.reason = quorum_lost, reason
     part.closed_at, part.closed_by = act.at, act.person_id
@@ -257,22 +259,28 @@ def refuse_countersigning(
     )
     # Without the officer's reason: that is the association's own, and may speak of another member.
     emails.to_members(
-        session, act, template="signoffs/sent_back", round_=view, member_ids=_roll_ids(session, row),
+        session,
+        act,
+        template="signoffs/sent_back",
+        round_=view,
+        member_ids=_roll_ids(session, row),
         context={"quorum_lost": quorum_lost},
-    )  # fmt: skip
+    )
 
 
-def freeze_for_issue(session: Session, act: Act, *, letter_id: str) -> Frozen:
+def freeze_for_issue(session: Session, act: Actor, *, letter_id: str) -> Frozen:
     """Lock the carried round, count again, and freeze it; called by the issue in its own transaction.
 
     Called again it gives the same. Raises `NotFound` where no letter is, `Conflict` where the letter may
     not be issued (any more): not carried, text superseded, quorum broken, a countersignature missing.
     """
     letter = drafting.letter_of(session, letter_id)
-    campaigns.hold(session, letter.campaign_id)  # first, as in `open_round`: an issue's row refers to it
+    campaigns.lock_campaign(
+        session, letter.campaign_id
+    )  # first, as in `open_round`: an issue's row refers to it
     found = tally.carried_row(session, letter_id)
     if found is None:
-        raise Conflict(say("The letter is not carried by a vote, or the officers sent it back."))
+        raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
     row = db.lock(session, Round, found.id)
     drafting.hold(session, letter_id)
     view = tally.round_view(session, row)
@@ -281,7 +289,7 @@ def freeze_for_issue(session: Session, act: Act, *, letter_id: str) -> Frozen:
     verdict = tally.verdict(session, row.id, act.at)
     if not verdict.reached:
         raise Conflict(
-            say("The quorum no longer holds; still missing: %(missing)s.", missing=_listed(verdict.missing))
+            msg("The quorum no longer holds; still missing: %(missing)s.", missing=_listed(verdict.missing))
         )
     if row.frozen_at is None:
         row.frozen_at = act.at
@@ -289,27 +297,27 @@ def freeze_for_issue(session: Session, act: Act, *, letter_id: str) -> Frozen:
     return _as_it_stands(session, act.at, row, view, verdict)
 
 
-def as_it_stands(session: Session, act: Act, *, round_id: str) -> Frozen:
+def as_it_stands(session: Session, act: Actor, *, round_id: str) -> Frozen:
     """What the letter would be issued from if that were done now; freezes nothing, holds nobody up.
 
     For looking at the letter before it is one, already while the vote runs: the quorum need not be there.
     Raises `NotFound`, and `Conflict` where the vote leads to no letter any more, or has led to one.
     """
-    require(act, Permission.countersignature_read)
+    require_permission(act, Permission.countersignature_read)
     row = round_row(session, round_id)
     view = tally.round_view(session, row)
     if row.frozen_at is not None:
-        raise Conflict(say("The letter has its number already; there is no draft of it any more."))
+        raise Conflict(msg("The letter has its number already; there is no draft of it any more."))
     sent_back = view.countersigning is not None and view.countersigning.state is CountersigningState.refused
     if view.state not in {RoundState.open, RoundState.carried} or view.superseded or sent_back:
         raise Conflict(
-            say("This vote leads to no letter any more; look at the letter’s latest text instead.")
+            msg("This vote leads to no letter any more; look at the letter’s latest text instead.")
         )
     return _as_it_stands(session, act.at, row, view, tally.verdict(session, row.id, act.at))
 
 
 def _as_it_stands(session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict) -> Frozen:
-    lines, stand = tally.roll(session, row.id), tally.standing(session, row.id, at)
+    lines, stand = tally.roll(session, row.id), tally.current_signoffs(session, row.id, at)
     revision = drafting.revision_of(session, view.revision_id)
     mandate = row.consent_texts["texts"]["mandate"]
     part = tally.countersigning(session, row)
@@ -335,8 +343,8 @@ def _as_it_stands(session: Session, at: datetime, row: Round, view: RoundView, v
 
 def _require_issuable(view: RoundView) -> None:
     if view.state is not RoundState.carried or view.countersigning is None:
-        raise Conflict(say("The letter is not carried by a vote."))
+        raise Conflict(msg("The letter is not carried by a vote."))
     if view.countersigning.state is not CountersigningState.complete:
-        raise Conflict(say("The officers have not all countersigned yet."))
+        raise Conflict(msg("The officers have not all countersigned yet."))
     if view.superseded:
-        raise Conflict(say("A newer revision was published after the vote; put that one to the vote."))
+        raise Conflict(msg("A newer revision was published after the vote; put that one to the vote."))

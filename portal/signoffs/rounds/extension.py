@@ -14,9 +14,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally
@@ -31,57 +31,68 @@ STRICTNESS: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
 
 
 def extend_round(
-    session: Session, act: Act, *, round_id: str, deadline: datetime, reason: str, shown: datetime
+    session: Session, act: Actor, *, round_id: str, deadline: datetime, reason: str, shown: datetime
 ) -> RoundView:
     """Move the deadline of an open round on, and tell everybody on the roll.
 
     *deadline* is aware; *shown* is the deadline that was on the screen. Under the round's lock: a worker
     that closes the round at this moment was first, or finds the new deadline. Raises `Conflict` where the
-    deadline has passed or the round is over, `Stale` where somebody else has moved it, `Invalid` for a
+    deadline has passed or the round is over, `StaleDataError` where somebody else has moved it, `ValidationError` for a
     deadline that is not later or a missing reason.
     """
-    require(act, Permission.round_change)
+    require_permission(act, Permission.round_change)
     row = db.lock(session, Round, round_id)
     drafting.hold(session, row.letter_id)
     _require_running(tally.round_view(session, row), act)
     if shown != row.deadline:
-        raise Stale(say("Somebody else has moved the deadline meanwhile. Look at it again."))
+        raise StaleDataError(msg("Somebody else has moved the deadline meanwhile. Look at it again."))
     deadline, reason = deadline.astimezone(UTC), reason.strip()
     _refuse_bad(row.deadline, deadline, reason)
     change = DeadlineChange(
-        round_id=row.id, number=len(extensions(session, [row.id]).get(row.id, ())) + 1, earlier=row.deadline,
-        later=deadline, reason=reason, at=act.at, person_id=act.person_id,
-    )  # fmt: skip
+        round_id=row.id,
+        number=len(extensions(session, [row.id]).get(row.id, ())) + 1,
+        earlier=row.deadline,
+        later=deadline,
+        reason=reason,
+        at=act.at,
+        person_id=act.person_id,
+    )
     session.add(change)
     row.deadline = deadline
     session.flush()
     view = tally.round_view(session, row)
     log.append(session, act, "signoffs:round:extended", row.id, {"deadline": instant(deadline)})
     emails.to_members(
-        session, act, template="signoffs/extended", round_=view, about=f"{change.number}:",
+        session,
+        act,
+        template="signoffs/extended",
+        round_=view,
+        about=f"{change.number}:",
         member_ids=session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id)).all(),
         context={"earlier": instant(change.earlier), "reason": reason},
-    )  # fmt: skip
+    )
     return view
 
 
-def _require_running(view: RoundView, act: Act) -> None:
+def _require_running(view: RoundView, act: Actor) -> None:
     if view.state is not RoundState.open:
-        raise Conflict(say("This vote is over."))
+        raise Conflict(msg("This vote is over."))
     if act.at >= view.deadline:
-        raise Conflict(say("The deadline has passed; it cannot be moved any more. Open a new vote."))
+        raise Conflict(msg("The deadline has passed; it cannot be moved any more. Open a new vote."))
     if view.superseded:
-        raise Conflict(say("A newer revision was published; this vote takes no answers any more."))
+        raise Conflict(msg("A newer revision was published; this vote takes no answers any more."))
 
 
 def _refuse_bad(now: datetime, wanted: datetime, reason: str) -> None:
     problems = []
     if wanted <= now:
-        problems.append(Problem("deadline", say("The new deadline must be later than the present one.")))
+        problems.append(FieldError("deadline", msg("The new deadline must be later than the present one.")))
     if not reason or len(reason) > MAX_REASON:
-        problems.append(Problem("reason", say("Say why, in at most %(most)s characters.", most=MAX_REASON)))
+        problems.append(
+            FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))
+        )
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
 
 
 def extensions(session: Session, round_ids: Iterable[str]) -> Mapping[str, tuple[Extension, ...]]:
@@ -99,9 +110,9 @@ def _changes(round_ids: tuple[str, ...]) -> sa.Select[DeadlineChange]:
     return query.order_by(DeadlineChange.round_id, DeadlineChange.number)
 
 
-def early_demands(session: Session, act: Act, *, round_id: str, until: date) -> Mapping[int, date]:
+def early_demands(session: Session, act: Actor, *, round_id: str, until: date) -> Mapping[int, date]:
     """The demands of the letter, by number, that are due on or before *until*: while its members vote."""
-    require(act, Permission.round_change)
+    require_permission(act, Permission.round_change)
     document = drafting.revision_of(session, round_row(session, round_id).revision_id).document
     sections = next(iter(document.sections.values()))  # all languages have the same demands
     return {
@@ -112,17 +123,17 @@ def early_demands(session: Session, act: Act, *, round_id: str, until: date) -> 
     }
 
 
-def show_less(session: Session, act: Act, *, round_id: str, visibility: Visibility) -> RoundView:
+def show_less(session: Session, act: Actor, *, round_id: str, visibility: Visibility) -> RoundView:
     """From now on members see less of each other. Raises `Conflict` where it would be more.
 
     Members sign on the understanding that nobody sees more of them than was said when the vote opened.
     """
-    require(act, Permission.round_change)
+    require_permission(act, Permission.round_change)
     row = db.lock(session, Round, round_id)
     drafting.hold(session, row.letter_id)
     _require_running(tally.round_view(session, row), act)
     if STRICTNESS.index(visibility) < STRICTNESS.index(row.visibility):
-        raise Conflict(say("While a vote runs, members can be shown less of each other, never more."))
+        raise Conflict(msg("While a vote runs, members can be shown less of each other, never more."))
     if visibility is not row.visibility:
         row.visibility = visibility
         session.flush()

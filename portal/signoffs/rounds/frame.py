@@ -15,9 +15,9 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 from portal.drafting.composition.composer import addressed
 from portal.drafting.service import LetterView
 from portal.evidence import service as evidence
@@ -49,7 +49,7 @@ def coalition_now(session: Session, letter: LetterView, lines: Iterable[RollLine
     return coalition.bind(wanted, {member: line.names for member, line in roll.items()}, listed)
 
 
-def frame_now(session: Session, act: Act, letter: LetterView, lines: Iterable[RollLine]) -> dict[str, Any]:
+def frame_now(session: Session, act: Actor, letter: LetterView, lines: Iterable[RollLine]) -> dict[str, Any]:
     """The frame as campaign, association and exhibits stand now; whoever freezes it holds the campaign.
 
     JSON: ``association`` (names, address lines and contact), ``addressee`` (names, office, person,
@@ -125,6 +125,6 @@ def unsalted_digest(frame: Mapping[str, Any]) -> str:
     return digest_of({**frame, "coalition": bare})
 
 
-def order_sentence(frame: Mapping[str, Any]) -> Sentence:
+def order_sentence(frame: Mapping[str, Any]) -> LazyMessage:
     """The order in which the members are named, in words."""
     return names.rule_sentence(frame["order"])

@@ -12,10 +12,10 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, Invalid, Problem, Stale
-from portal.core.i18n.messages import Sentence, say
+from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -30,20 +30,20 @@ MAX_OFFICERS: Final = 20
 MAX_REASON: Final = 2_000
 """Characters of a reason."""
 
-MOVED: Final[Mapping[str, Sentence]] = {
-    "revision": say(
+MOVED: Final[Mapping[str, LazyMessage]] = {
+    "revision": msg(
         "A newer revision was published after you opened this page. Read again what is put to the vote."
     ),
-    "roll": say(
+    "roll": msg(
         "Who votes, or what is known of a member, changed after you opened this page. Read the roll again."
     ),
-    "rule": say("The rule is not the one that this page showed. Read it again before you open the vote."),
-    "frame": say(
+    "rule": msg("The rule is not the one that this page showed. Read it again before you open the vote."),
+    "frame": msg(
         "The addressee, the exhibits or something else printed around the text changed after you opened this "
         "page. Read it again."
     ),
-    "consents": say("The words of the consents changed after you opened this page. Read it again."),
-    "terms": say(
+    "consents": msg("The words of the consents changed after you opened this page. Read it again."),
+    "terms": msg(
         "The deadline, the officers or what members see of each other are not as this page showed them. Read "
         "them again before you open the vote."
     ),
@@ -53,7 +53,7 @@ MOVED: Final[Mapping[str, Sentence]] = {
 
 def open_round(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     letter_id: str,
     rule: Rule,
@@ -70,16 +70,18 @@ def open_round(
     *seen* is what was on the screen of whoever opens it (`portal.signoffs.rounds.preview`): nothing else is opened.
     *seal* is the key that the letter would be sealed with, where the caller knows it.
 
-    Raises `Invalid` for a bad rule, `Conflict` with what stops the round, `Stale` where *seen* has moved.
+    Raises `ValidationError` for a bad rule, `Conflict` with what stops the round, `StaleDataError` where *seen* has moved.
     """
-    require(act, Permission.round_open)
+    require_permission(act, Permission.round_open)
     # Held, so that nobody leaves, and addressee and exhibits stay, between our reading and our writing.
-    campaigns.hold(session, drafting.letter_of(session, letter_id).campaign_id)
+    campaigns.lock_campaign(session, drafting.letter_of(session, letter_id).campaign_id)
     letter = drafting.hold(session, letter_id)
     lines = roll_now(session, letter)
     bound = bound_rule(rule, lines)
     if not 1 <= officers_needed <= MAX_OFFICERS:
-        raise Invalid([Problem("officers_needed", say("At least one officer countersigns, 20 at most."))])
+        raise ValidationError(
+            [FieldError("officers_needed", msg("At least one officer countersigns, 20 at most."))]
+        )
     deadline = deadline.astimezone(UTC)
     around = frame.frame_now(session, act, letter, lines)
     if seen is not None:
@@ -90,7 +92,7 @@ def open_round(
     )
     items = readiness.check(facts)
     if not readiness.may_open(items) or letter.latest is None:
-        raise Conflict(next(item.told for item in items if item.standing is readiness.Standing.stop))
+        raise Conflict(next(item.told for item in items if item.standing is readiness.Severity.stop))
     texts = consents.consent_texts()
     number = session.scalar(sa.select(sa.func.max(Round.number)).where(Round.letter_id == letter_id)) or 0
     row = Round(
@@ -128,7 +130,7 @@ def _require_seen(seen: Seen, now: Seen) -> None:
     """What you saw is what you open (DESIGN §3.2, for staff)."""
     for name, digest in vars(now).items():
         if getattr(seen, name) != digest:
-            raise Stale(MOVED[name])
+            raise StaleDataError(MOVED[name])
 
 
 def _logged(view: RoundView, roll: int) -> dict[str, Any]:

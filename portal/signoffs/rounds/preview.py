@@ -16,10 +16,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.i18n.dates import zone_of_country
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
@@ -29,7 +29,7 @@ from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Decision, Round, RoundState, Signoff, Visibility
 from portal.signoffs.quorum.evaluation import Voter, rule_sentence
 from portal.signoffs.rounds import frame, readiness
-from portal.signoffs.rounds.readiness import Item, RollFacts, SealFacts
+from portal.signoffs.rounds.readiness import CheckResult, RollFacts, SealFacts
 from portal.signoffs.rounds.roll import Rule, bound_rule, facts_now, roll_digest, roll_now
 
 
@@ -70,7 +70,7 @@ class Entitled:
     """A member that would be on the roll, with what it still lacks and what that means."""
 
     line: RollLine
-    lacks: tuple[Sentence, ...]
+    lacks: tuple[LazyMessage, ...]
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ class Absent:
     member_id: str
     names: Mapping[str, str]
     reading: str
-    why: Sentence
+    why: LazyMessage
     at: datetime
     reason: str | None
 
@@ -102,9 +102,9 @@ class Earlier:
 class Outlook:
     """All of it. ``rule`` has members by id; ``zones``: the members' time zones, each with whose it is."""
 
-    items: tuple[Item, ...]
+    items: tuple[CheckResult, ...]
     rule: Mapping[str, Any]
-    sentence: Sentence
+    sentence: LazyMessage
     roll: tuple[Entitled, ...]
     absent: tuple[Absent, ...]
     earlier: tuple[Earlier, ...]
@@ -127,10 +127,10 @@ class Outlook:
 
 
 def outlook(
-    session: Session, act: Act, *, letter_id: str, rule: Rule, terms: Terms, seal: SealFacts | None = None
+    session: Session, act: Actor, *, letter_id: str, rule: Rule, terms: Terms, seal: SealFacts | None = None
 ) -> Outlook:
     """What opening would mean now. Changes nothing. Raises `Invalid` for a bad rule."""
-    require(act, Permission.round_open)
+    require_permission(act, Permission.round_open)
     letter = drafting.letter(session, act, letter_id=letter_id)
     lines = roll_now(session, letter)
     bound = bound_rule(rule, lines)
@@ -173,26 +173,26 @@ def seen_now(
 # --- who votes, and who does not ---------------------------------------------------------------------
 
 
-def _lacks(facts: RollFacts) -> tuple[Sentence, ...]:
+def _lacks(facts: RollFacts) -> tuple[LazyMessage, ...]:
     """What a member on the roll lacks, each with what that means."""
     lacks = []
     if not facts.has_signatory:
         lacks.append(
-            say(
+            msg(
                 "Nobody may sign for it yet. Until a signatory is verified it cannot answer, and counts as "
                 "not having answered."
             )
         )
     if facts.submission is None:
         lacks.append(
-            say(
+            msg(
                 "It has submitted no works list. It can do so until it signs; without one it can "
                 "approve, and the letter lists none of its works."
             )
         )
     elif facts.submission == "returned":
         lacks.append(
-            say(
+            msg(
                 "Its works list was returned. It can submit it again until it signs; otherwise it can "
                 "approve, and the letter lists none of its works."
             )
@@ -201,9 +201,9 @@ def _lacks(facts: RollFacts) -> tuple[Sentence, ...]:
 
 
 _WHY = {
-    "invited": say("was asked and has not answered"),
-    "declined": say("declined to take part"),
-    "left": say("left the campaign"),
+    "invited": msg("was asked and has not answered"),
+    "declined": msg("declined to take part"),
+    "left": msg("left the campaign"),
 }
 
 

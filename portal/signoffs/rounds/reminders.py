@@ -17,9 +17,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
@@ -73,7 +73,7 @@ class _Standing:
 # --- what is on record ----------------------------------------------------------------------------
 
 
-@db.once
+@db.cached_query
 def reminders(session: Session, round_id: str) -> Mapping[str, tuple[ReminderView, ...]]:
     """Who was reminded of the round, when, by whom and how far it was then; by member, in order."""
     query = sa.select(Reminder).where(Reminder.round_id == round_id)
@@ -87,15 +87,15 @@ def reminders(session: Session, round_id: str) -> Mapping[str, tuple[ReminderVie
     return {member_id: tuple(ones) for member_id, ones in found.items()}
 
 
-def upcoming(session: Session, act: Act, *, round_id: str) -> datetime | None:
+def upcoming(session: Session, act: Actor, *, round_id: str) -> datetime | None:
     """When the portal reminds next by itself; None where it does not any more."""
-    require(act, Permission.round_read)
+    require_permission(act, Permission.round_read)
     if act.at >= round_row(session, round_id).deadline:
         return None
     return _upcoming(session, round_id, tally.turned(session, round_id, act.at))
 
 
-@db.once
+@db.cached_query
 def _upcoming(session: Session, round_id: str, at: datetime) -> datetime | None:
     found = _standing(session, at, round_row(session, round_id))
     heard = {found.last(one) for one in found.missing if found.has_left(one)}
@@ -105,7 +105,7 @@ def _upcoming(session: Session, round_id: str, at: datetime) -> datetime | None:
 
 def _standing(session: Session, at: datetime, row: Round) -> _Standing:
     view = tally.round_view(session, row)
-    answered = {**tally.standing(session, row.id, at), **tally.waiting(session, row.id, at)}
+    answered = {**tally.current_signoffs(session, row.id, at), **tally.waiting(session, row.id, at)}
     roll = [line.member_id for line in tally.roll(session, row.id)]
     association = members.find_association(session, None)
     settings = association.settings if association else {}
@@ -124,18 +124,18 @@ def _standing(session: Session, at: datetime, row: Round) -> _Standing:
 
 
 def remind(
-    session: Session, act: Act, *, round_id: str, member_ids: Collection[str] | None = None
+    session: Session, act: Actor, *, round_id: str, member_ids: Collection[str] | None = None
 ) -> Reminded:
     """Remind these members (None: all) of the round, as far as they have not answered.
 
     Nobody is reminded twice within a day, nor more often than the association allows. Raises `Conflict`
     where the round takes no answers any more, `NotFound` for a member that is not on the roll.
     """
-    require(act, Permission.round_remind)
+    require_permission(act, Permission.round_remind)
     row = db.lock(session, Round, round_id)
     found = _standing(session, act.at, row)
     if not found.view.takes_acts(act.at):
-        raise Conflict(say("This vote takes no answers any more; there is nothing to remind of."))
+        raise Conflict(msg("This vote takes no answers any more; there is nothing to remind of."))
     on_roll = set(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id)))
     asked = on_roll if member_ids is None else set(member_ids)
     if not asked <= on_roll:
@@ -146,12 +146,16 @@ def remind(
     people = _people(session, due)
     sent = _send(session, act, found, people)
     return Reminded(
-        sent, len(asked) - len(missing), why["recent"], why["spent"], len(due) - len(people),
+        sent,
+        len(asked) - len(missing),
+        why["recent"],
+        why["spent"],
+        len(due) - len(people),
         len(people) - sent,
-    )  # fmt: skip
+    )
 
 
-def remind_now(act: Act, *, round_id: str, member_ids: Collection[str] | None = None) -> Reminded:
+def remind_now(act: Actor, *, round_id: str, member_ids: Collection[str] | None = None) -> Reminded:
     """As `remind`, however many they are: `BATCH` in a transaction, so that members can sign in between."""
     first = found = db.run(remind, act, round_id=round_id, member_ids=member_ids)
     sent = found.sent
@@ -181,7 +185,7 @@ def _people(session: Session, member_ids: Collection[str]) -> dict[str, list[mem
 
 
 def _send(
-    session: Session, act: Act, found: _Standing, people: Mapping[str, Sequence[members.SeatView]]
+    session: Session, act: Actor, found: _Standing, people: Mapping[str, Sequence[members.SeatView]]
 ) -> int:
     """Write to these people by member, to `BATCH` members at most; to how many. The round's row is locked."""
     now = sorted(people)[:BATCH]
@@ -191,10 +195,15 @@ def _send(
         stage = ReminderStage.read if member_id in read else ReminderStage.unread
         session.add(
             Reminder(
-                round_id=found.view.id, member_id=member_id, number=number, stage=stage,
-                people=len(people[member_id]), at=act.at, person_id=act.person_id,
+                round_id=found.view.id,
+                member_id=member_id,
+                number=number,
+                stage=stage,
+                people=len(people[member_id]),
+                at=act.at,
+                person_id=act.person_id,
             )
-        )  # fmt: skip
+        )
         emails.reminder(session, act, round_=found.view, number=number, seats=people[member_id])
     if now:
         session.flush()
@@ -205,7 +214,7 @@ def _send(
 # --- by the schedule ------------------------------------------------------------------------------
 
 
-def due_reminders(session: Session, act: Act) -> tuple[str, ...]:
+def due_reminders(session: Session, act: Actor) -> tuple[str, ...]:
     """Ids of the open rounds with members that the schedule reminds now."""
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open, Round.deadline > act.at))
     return tuple(row.id for row in rows.all() if _due(_standing(session, act.at, row), act.at))
@@ -220,7 +229,7 @@ def _due(found: _Standing, at: datetime) -> list[str]:
     ]
 
 
-def send_reminders(session: Session, act: Act, *, round_id: str) -> int:
+def send_reminders(session: Session, act: Actor, *, round_id: str) -> int:
     """Remind whom the schedule reminds now, and nobody whom another worker has reminded. A system act."""
     if Role.system not in act.roles:
         raise NotFound
@@ -229,6 +238,6 @@ def send_reminders(session: Session, act: Act, *, round_id: str) -> int:
     return _send(session, act, found, _people(session, _due(found, act.at)))
 
 
-def remind_due(act: Act) -> int:
+def remind_due(act: Actor) -> int:
     """The worker's: send the reminders that are due, each round's in a transaction of its own; how many."""
     return sum(db.run(send_reminders, act, round_id=one) for one in db.read(due_reminders, act))

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -19,7 +19,7 @@ from portal.members import service as members
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round, RoundState
-from portal.signoffs.quorum.evaluation import Voice, bind_members, evaluate, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate, parse_rule
 from portal.signoffs.rounds import frame, separation_of_duties
 from portal.signoffs.rounds.readiness import Facts, RollFacts, SealFacts
 from portal.works import service as works
@@ -74,7 +74,7 @@ def roll_digest(lines: tuple[RollLine, ...]) -> str:
 
 def facts_now(
     session: Session,
-    act: Act,
+    act: Actor,
     letter: drafting.LetterView,
     lines: tuple[RollLine, ...],
     rule: Mapping[str, Any],
@@ -85,7 +85,7 @@ def facts_now(
 ) -> Facts:
     """What `readiness.check` looks at."""
     revision = drafting.latest_revision(session, letter.id)
-    best = evaluate(rule, tally.voters(lines, {}), {line.member_id: Voice.approve for line in lines})
+    best = evaluate(rule, tally.voters(lines, {}), {line.member_id: VoteChoice.approve for line in lines})
     bound = frame.coalition_now(session, letter, lines)
     signed_for = members.live_seats_of(session, (line.member_id for line in lines), Role.signatory)
     officers = {seat.person_id for seat in members.live_seats(session, None, Role.officer)}

@@ -6,9 +6,9 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import NotFound, Problem, Refused, Stale
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -22,41 +22,43 @@ from portal.signoffs.forms.answers import LiftForm, SignForm, WithdrawForm
 from portal.signoffs.preconditions import MOVED, WITHDRAWING_MOVED, shown_now, withdrawing_now
 from portal.signoffs.views.base import bp, problems_of, show_now, signed_revision, with_
 from portal.web.access import route
-from portal.web.context import current_act, language
-from portal.web.responses import done
+from portal.web.context import current_actor, language
+from portal.web.responses import flash_and_redirect
 from portal.works import service as works
 
 
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))
 def sign(round_id: str) -> ResponseReturnValue:
     """The sign-off page: text, name, works, consents, decision."""
-    act, form = current_act(), SignForm().binds(round_id)
-    problems: tuple[Problem, ...] = ()
+    act, form = current_actor(), SignForm().binds(round_id)
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             if request.form.get("do") == "prepare":
                 db.run(service.prepare, act, round_id=round_id, **form.answer())
-                sentence = say("The answer is prepared; your company’s signatories are told.")
-                return done(sentence, "signoffs.sign", round_id=round_id)
+                sentence = msg("The answer is prepared; your company’s signatories are told.")
+                return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
             receipt_ = db.run(
                 service.sign, form.prove(), round_id=round_id, key=form.key.data or "", **form.answer()
             )
-            return done(
-                say("Your company’s answer is placed. This is the receipt."),
+            return flash_and_redirect(
+                msg("Your company’s answer is placed. This is the receipt."),
                 "signoffs.receipt",
                 signoff_id=receipt_.signoff.id,
             )
         except NotFound:
             raise
-        except Refused as error:
+        except PortalError as error:
             problems = problems_of(error)
-            if isinstance(error, Stale):
+            if isinstance(error, StaleDataError):
                 form.take_back()
                 form.key.data = None  # what is sent next is another answer
     return _sign_page(act, round_id, form, problems)
 
 
-def _sign_page(act: Act, round_id: str, form: SignForm, problems: tuple[Problem, ...]) -> ResponseReturnValue:
+def _sign_page(
+    act: Actor, round_id: str, form: SignForm, problems: tuple[FieldError, ...]
+) -> ResponseReturnValue:
     """The page with the form as it was sent and what is wrong with it; consents only to what is shown."""
     ballot = db.read(service.ballot, act, round_id=round_id)
     view = ballot.round
@@ -100,7 +102,7 @@ def _sign_page(act: Act, round_id: str, form: SignForm, problems: tuple[Problem,
     return page, 422 if problems or form.errors else 200
 
 
-def _listed(act: Act, submission_id: str) -> list[tuple[Sentence, int]]:
+def _listed(act: Actor, submission_id: str) -> list[tuple[LazyMessage, int]]:
     """How many works the submission lets be listed where, in words."""
     found = db.read(lambda session, _act: works.listed_where(session, submission_id), act)
     return [(works.LISTING_WORDS[one], number) for one, number in found.items()]
@@ -109,8 +111,8 @@ def _listed(act: Act, submission_id: str) -> list[tuple[Sentence, int]]:
 @route(bp, "/rounds/<round_id>/withdraw", Permission.signoff_withdraw, methods=("GET", "POST"))
 def withdraw(round_id: str) -> ResponseReturnValue:
     """Take the answer back."""
-    act, form = current_act(), WithdrawForm().binds(round_id)
-    problems: tuple[Problem, ...] = ()
+    act, form = current_actor(), WithdrawForm().binds(round_id)
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             receipt_ = db.run(
@@ -121,9 +123,9 @@ def withdraw(round_id: str) -> ResponseReturnValue:
                 reason=form.reason.data or "",
                 shown=form.shown.data or "",
             )
-            sentence = say("Your company’s answer is withdrawn. This is the receipt.")
-            return done(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
-        except Refused as error:
+            sentence = msg("Your company’s answer is withdrawn. This is the receipt.")
+            return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
+        except PortalError as error:
             problems = problems_of(error)
     ballot = db.read(service.ballot, act, round_id=round_id)
     does = withdrawing_now(ballot.round, act.at)
@@ -143,8 +145,8 @@ def withdraw(round_id: str) -> ResponseReturnValue:
 )
 def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Lift the own reservation."""
-    act, form = current_act(), LiftForm().binds(reservation_id)
-    problems: tuple[Problem, ...] = ()
+    act, form = current_actor(), LiftForm().binds(reservation_id)
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             db.run(
@@ -154,13 +156,13 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
                 shown=form.shown.data or "",
                 round_id=round_id,
             )
-            return done(say("The reservation is lifted."), "signoffs.sign", round_id=round_id)
-        except Refused as error:
+            return flash_and_redirect(msg("The reservation is lifted."), "signoffs.sign", round_id=round_id)
+        except PortalError as error:
             problems = problems_of(error)
     ballot = db.read(service.ballot, act, round_id=round_id)
     reservation = ballot.stands.reservation if ballot.stands else None
     if reservation is None or reservation.id != reservation_id:
-        raise NotFound(say("Your company has answered anew since; this reservation no longer stands."))
+        raise NotFound(msg("Your company has answered anew since; this reservation no longer stands."))
     problems = with_(show_now(form, {"shown": reservation.digest}, {"shown": ANSWER_MOVED}), problems)
     page = render_template(
         "signoffs/lift.html", ballot=ballot, round=ballot.round, form=form, problems=problems
@@ -172,5 +174,5 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
 def leave(campaign_id: str) -> ResponseReturnValue:
     """The member leaves the campaign, unless a vote keeps it there."""
     reason = request.form.get("reason", "")[:2_000]
-    db.run(service.leave_campaign, current_act(), campaign_id=campaign_id, reason=reason)
-    return done(say("Your company has left the campaign."), "campaigns.index")
+    db.run(service.leave_campaign, current_actor(), campaign_id=campaign_id, reason=reason)
+    return flash_and_redirect(msg("Your company has left the campaign."), "campaigns.index")

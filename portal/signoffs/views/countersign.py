@@ -8,9 +8,9 @@ from flask import render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Problem, Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, PortalError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
@@ -20,9 +20,9 @@ from portal.signoffs.forms.answers import CountersignForm, RefuseForm
 from portal.signoffs.preconditions import MOVED
 from portal.signoffs.views.base import bp, headings, problems_of, show_now, with_
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.web.jinja.filters import language_in_words
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 BETWEEN = {"ja": "　"}
 """What parts a name from its title, where it is no comma."""
@@ -31,8 +31,8 @@ BETWEEN = {"ja": "　"}
 @route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read, methods=("GET", "POST"))
 def countersign(round_id: str) -> ResponseReturnValue:
     """The officers' page: tally, roll, reservations, text; and the countersignature."""
-    act, form = current_act(), CountersignForm().binds(round_id)
-    problems: tuple[Problem, ...] = ()
+    act, form = current_actor(), CountersignForm().binds(round_id)
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             db.run(
@@ -42,8 +42,10 @@ def countersign(round_id: str) -> ResponseReturnValue:
                 revision_digest=form.revision.data or "",
                 frame_digest=form.frame.data or "",
             )
-            return done(say("Your countersignature is placed."), "signoffs.countersign", round_id=round_id)
-        except Refused as error:
+            return flash_and_redirect(
+                msg("Your countersignature is placed."), "signoffs.countersign", round_id=round_id
+            )
+        except PortalError as error:
             problems = problems_of(error)
     return _officers_page(
         act, round_id, form, RefuseForm(formdata=None, prefix="refuse").binds(round_id), problems
@@ -53,29 +55,33 @@ def countersign(round_id: str) -> ResponseReturnValue:
 @route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))
 def refuse(round_id: str) -> ResponseReturnValue:
     """An officer sends the letter back."""
-    act, form = current_act(), RefuseForm(prefix="refuse").binds(round_id)
+    act, form = current_actor(), RefuseForm(prefix="refuse").binds(round_id)
     try:
         db.run(service.refuse, form.prove(), round_id=round_id, reason=form.reason.data or "")
-    except Refused as error:
+    except PortalError as error:
         return _officers_page(
             act, round_id, CountersignForm(formdata=None).binds(round_id), form, problems_of(error)
         )
-    return done(
-        say("The letter goes back to drafting; the reason is with the staff."),
+    return flash_and_redirect(
+        msg("The letter goes back to drafting; the reason is with the staff."),
         "signoffs.show",
         round_id=round_id,
     )
 
 
 def _officers_page(
-    act: Act, round_id: str, form: CountersignForm, refuse_form: RefuseForm, problems: tuple[Problem, ...]
+    act: Actor,
+    round_id: str,
+    form: CountersignForm,
+    refuse_form: RefuseForm,
+    problems: tuple[FieldError, ...],
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
     counted, lines, stand = db.read(
         lambda session, _act: (
             service.verdict(session, round_id, act.at),
             service.roll(session, round_id),
-            service.standing(session, round_id, act.at),
+            service.current_signoffs(session, round_id, act.at),
         ),
         act,
     )

@@ -8,9 +8,9 @@ from flask import current_app, render_template, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import NotFound, Problem, Refused
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, NotFound, PortalError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -23,8 +23,8 @@ from portal.signoffs.offline.validation import CHANNEL_WORDS, Channel
 from portal.signoffs.preconditions import MOVED, shown_now, submission_now
 from portal.signoffs.views.base import bp, headings, problems_of, show_now, with_
 from portal.web.access import route
-from portal.web.context import current_act, language
-from portal.web.responses import done
+from portal.web.context import current_actor, language
+from portal.web.responses import flash_and_redirect
 
 
 @bp.app_template_filter("by_which_way")
@@ -36,7 +36,7 @@ def by_which_way(channel: str) -> str:
 @route(bp, "/rounds/<round_id>/heard", Permission.answer_record)
 def heard(round_id: str) -> ResponseReturnValue:
     """What was recorded in a vote, and the companies for which an answer can be."""
-    act = current_act()
+    act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     lines, stand = db.read(
         lambda session, _act: (service.roll(session, round_id), tally.answers(session, round_id)), act
@@ -45,42 +45,51 @@ def heard(round_id: str) -> ResponseReturnValue:
     waiting = {one.member_id for one in entered if one.state == "waiting"}
     own = {member for member, one in stand.items() if one.recorded is None}
     return render_template(
-        "signoffs/heard.html", round=view, entered=entered, takes=view.takes_acts(act.at), stand=stand,
+        "signoffs/heard.html",
+        round=view,
+        entered=entered,
+        takes=view.takes_acts(act.at),
+        stand=stand,
         open_lines=sorted(
             (one for one in lines if one.member_id not in waiting | own), key=lambda one: one.reading
         ),
-    )  # fmt: skip
+    )
 
 
 @route(bp, "/rounds/<round_id>/heard/<member_id>", Permission.answer_record, methods=("GET", "POST"))
 def record(round_id: str, member_id: str) -> ResponseReturnValue:
     """Enter what a company said."""
-    act, form = current_act(), HeardForm()
-    problems: tuple[Problem, ...] = ()
+    act, form = current_actor(), HeardForm()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             entered = db.run(
-                offline.enter, act, round_id=round_id, member_id=member_id, **form.entered,
-                uploads=uploads_of(form.files), files=current_app.extensions["rensho-house"].files,
-            )  # fmt: skip
+                offline.enter,
+                act,
+                round_id=round_id,
+                member_id=member_id,
+                **form.entered,
+                uploads=uploads_of(form.files),
+                files=current_app.extensions["rensho-house"].files,
+            )
         except NotFound:
             raise
-        except Refused as error:
+        except PortalError as error:
             problems = problems_of(error)
         else:
-            sentence = say("It is written down, and counts once a colleague has confirmed it.")
-            return done(sentence, "signoffs.heard_answer", heard_id=entered.id)
+            sentence = msg("It is written down, and counts once a colleague has confirmed it.")
+            return flash_and_redirect(sentence, "signoffs.heard_answer", heard_id=entered.id)
     return _record_page(act, round_id, member_id, form, problems)
 
 
 def _record_page(
-    act: Act, round_id: str, member_id: str, form: HeardForm, problems: tuple[Problem, ...]
+    act: Actor, round_id: str, member_id: str, form: HeardForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
     lines = db.read(lambda session, _act: service.roll(session, round_id), act)
     line = next((one for one in lines if one.member_id == member_id), None)
     if line is None:
-        raise NotFound(say("This company is not on the roll of this vote."))
+        raise NotFound(msg("This company is not on the roll of this vote."))
     given = db.read(lambda session, _act: submission_now(session, view.campaign_id, member_id), act)
     revision = db.read(drafting.revision, act, revision_id=view.revision_id)
     code = languages_first(revision.document.languages, language())[0]
@@ -91,24 +100,31 @@ def _record_page(
     form.key.data = form.key.data or new_id()
     stand = db.read(lambda session, _act: tally.answers(session, round_id).get(member_id), act)
     page = render_template(
-        "signoffs/record.html", round=view, line=line, works=given.works, form=form, problems=problems,
-        takes=view.takes_acts(act.at), stands=stand, own=stand is not None and stand.recorded is None,
-    )  # fmt: skip
+        "signoffs/record.html",
+        round=view,
+        line=line,
+        works=given.works,
+        form=form,
+        problems=problems,
+        takes=view.takes_acts(act.at),
+        stands=stand,
+        own=stand is not None and stand.recorded is None,
+    )
     return page, 422 if problems or form.errors else 200
 
 
 @route(bp, "/heard/<heard_id>", Permission.heard_read)
 def heard_answer(heard_id: str) -> ResponseReturnValue:
     """What was recorded for a company, with its evidence; staff confirms it or sends it back."""
-    return _heard_page(current_act(), heard_id, None, None)
+    return _heard_page(current_actor(), heard_id, None, None)
 
 
 def _heard_page(
-    act: Act,
+    act: Actor,
     heard_id: str,
     confirm: ConfirmForm | None,
     back: SendBackForm | None,
-    problems: tuple[Problem, ...] = (),
+    problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
     view = db.read(offline.get, act, heard_id=heard_id)
     round_ = db.read(service.get_round, act, round_id=view.round_id)
@@ -117,10 +133,17 @@ def _heard_page(
     back = back or SendBackForm(formdata=None, prefix="back")
     confirm.shown.data = back.shown.data = view.digest
     page = render_template(
-        "signoffs/heard_answer.html", one=view, round=round_, confirm=confirm, back=back, sent=sent,
-        problems=problems, headings=headings(act, round_.revision_id), takes=round_.takes_acts(act.at),
+        "signoffs/heard_answer.html",
+        one=view,
+        round=round_,
+        confirm=confirm,
+        back=back,
+        sent=sent,
+        problems=problems,
+        headings=headings(act, round_.revision_id),
+        takes=round_.takes_acts(act.at),
         mine=act.person_id == view.person_id,
-    )  # fmt: skip
+    )
     return page, 422 if sent is not None else 200
 
 
@@ -130,50 +153,59 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
     form = ConfirmForm()
     shown = form.shown.data or ""
     form.binds(heard_id, shown)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             placed = db.run(offline.confirm, form.prove(), heard_id=heard_id, shown=shown)
         except NotFound:
             raise
-        except Refused as error:
+        except PortalError as error:
             problems = problems_of(error)
         else:
-            sentence = say("The answer is placed, and the company is told. This is the receipt.")
-            return done(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
-    return _heard_page(current_act(), heard_id, form, None, problems)
+            sentence = msg("The answer is placed, and the company is told. This is the receipt.")
+            return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
+    return _heard_page(current_actor(), heard_id, form, None, problems)
 
 
 @route(bp, "/heard/<heard_id>/return", Permission.answer_record, methods=("POST",))
 def send_back(heard_id: str) -> ResponseReturnValue:
     """Send back what was recorded; it counts for nothing."""
     form = SendBackForm(prefix="back")
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             view = db.run(
-                offline.send_back, current_act(), heard_id=heard_id, shown=form.shown.data or "",
+                offline.send_back,
+                current_actor(),
+                heard_id=heard_id,
+                shown=form.shown.data or "",
                 reason=form.reason.data or "",
-            )  # fmt: skip
+            )
         except NotFound:
             raise
-        except Refused as error:
+        except PortalError as error:
             problems = problems_of(error)
         else:
-            return done(
-                say("It is sent back and counts for nothing."), "signoffs.heard", round_id=view.round_id
+            return flash_and_redirect(
+                msg("It is sent back and counts for nothing."), "signoffs.heard", round_id=view.round_id
             )
-    return _heard_page(current_act(), heard_id, None, form, problems)
+    return _heard_page(current_actor(), heard_id, None, form, problems)
 
 
 @route(bp, "/heard/<heard_id>/files/<int:number>", Permission.heard_read)
 def heard_file(heard_id: str, number: int) -> ResponseReturnValue:
     """What shows it, always as a download: what it is was found from its bytes, not from its name."""
     found, data = db.read(
-        offline.evidence, current_act(), heard_id=heard_id, number=number,
+        offline.evidence,
+        current_actor(),
+        heard_id=heard_id,
+        number=number,
         files=current_app.extensions["rensho-house"].files,
-    )  # fmt: skip
+    )
     return send_file(
-        io.BytesIO(data), mimetype="application/octet-stream", as_attachment=True,
-        download_name=found["name"], max_age=0,
-    )  # fmt: skip
+        io.BytesIO(data),
+        mimetype="application/octet-stream",
+        as_attachment=True,
+        download_name=found["name"],
+        max_age=0,
+    )

@@ -11,9 +11,9 @@ from flask import current_app, render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Invalid, Problem, Refused
-from portal.core.i18n.messages import LANGUAGES, Sentence, say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, PortalError, ValidationError
+from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import languages_first
@@ -21,17 +21,17 @@ from portal.signoffs import service
 from portal.signoffs.dto import RollLine
 from portal.signoffs.forms.opening import KINDS, PRESETS, RoundForm
 from portal.signoffs.quorum import builder
-from portal.signoffs.quorum.evaluation import Voice, evaluate
+from portal.signoffs.quorum.evaluation import VoteChoice, evaluate
 from portal.signoffs.quorum.shortfall import fewest_more
 from portal.signoffs.rounds.opening import MOVED
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule, roll_digest, roll_now
 from portal.signoffs.views.base import bp, problems_of, show_now, with_
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import reader_zone
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 WEEKS: Final = timedelta(weeks=2)
 """How long a vote is open unless staff says otherwise."""
@@ -42,7 +42,7 @@ NO_QUORUM: Final = {"kind": "count", "at_least": 1}
 @route(bp, "/drafts/<letter_id>/rounds", Permission.countersignature_read)
 def rounds(letter_id: str) -> ResponseReturnValue:
     """The votes on a letter."""
-    act = current_act()
+    act = current_actor()
     letter = db.read(drafting.letter, act, letter_id=letter_id)
     found = db.read(lambda session, _act: service.rounds_of(session, letter_id), act)
     verdicts = db.read(
@@ -57,7 +57,7 @@ def rounds(letter_id: str) -> ResponseReturnValue:
 @route(bp, "/drafts/<letter_id>/rounds/new", Permission.round_open, methods=("GET", "POST"))
 def open_(letter_id: str) -> ResponseReturnValue:
     """Set the conditions, see what they mean, open the vote."""
-    act = current_act()
+    act = current_actor()
     letter = db.read(drafting.letter, act, letter_id=letter_id)
     lines = db.read(lambda session, _act: roll_now(session, letter), act)
     five = datetime.now(reader_zone()).replace(hour=17, minute=0, second=0, microsecond=0)
@@ -67,11 +67,18 @@ def open_(letter_id: str) -> ResponseReturnValue:
         terms = vars(form.chosen)
         try:
             view = db.run(
-                service.open_round, act, letter_id=letter_id, rule=sheet.rule, seen=form.seen,
-                seal=_seal(act), **terms,
-            )  # fmt: skip
-            return done(say("The vote is open; the members are told."), "signoffs.show", round_id=view.id)
-        except Refused as error:
+                service.open_round,
+                act,
+                letter_id=letter_id,
+                rule=sheet.rule,
+                seen=form.seen,
+                seal=_seal(act),
+                **terms,
+            )
+            return flash_and_redirect(
+                msg("The vote is open; the members are told."), "signoffs.show", round_id=view.id
+            )
+        except PortalError as error:
             sheet.problems, sheet.status = problems_of(error), error.status
     return _page(act, letter, form, sheet)
 
@@ -82,8 +89,8 @@ class _Sheet:
 
     tree: builder.Part
     rule: dict[str, Any] | None = None
-    wrong: dict[str, Sentence] = field(default_factory=dict)
-    problems: tuple[Problem, ...] = ()
+    wrong: dict[str, LazyMessage] = field(default_factory=dict)
+    problems: tuple[FieldError, ...] = ()
     complete: bool = True
     status: int = 422
 
@@ -104,21 +111,21 @@ def _read(form: RoundForm, lines: tuple[RollLine, ...], *, supplement: bool) -> 
         sheet.tree = builder.changed(sheet.tree, do, kind, next(iter(categories), ""))
     try:
         sheet.tree = form.take_json() or sheet.tree
-    except Invalid as error:
-        form.own.errors = [*form.own.errors, say("Nothing of this is taken over yet.").render(language())]
+    except ValidationError as error:
+        form.own.errors = [*form.own.errors, msg("Nothing of this is taken over yet.").render(language())]
         sheet.problems = error.problems
         return sheet
     try:
         sheet.rule = builder.as_rule(
             sheet.tree, form.abstentions.data or "against", form.reservations.data or "count"
         )
-    except Invalid as error:
+    except ValidationError as error:
         if not do:
             sheet.wrong, sheet.problems = builder.errors(error.problems)
     return sheet
 
 
-def _page(act: Act, letter: drafting.LetterView, form: RoundForm, sheet: _Sheet) -> ResponseReturnValue:
+def _page(act: Actor, letter: drafting.LetterView, form: RoundForm, sheet: _Sheet) -> ResponseReturnValue:
     """The form, and below it what it would mean. Where it is incomplete, who votes is shown all the same."""
     whole = sheet.rule is not None and sheet.complete
     terms = form.chosen if sheet.complete else service.Terms(act.at + WEEKS)
@@ -129,13 +136,13 @@ def _page(act: Act, letter: drafting.LetterView, form: RoundForm, sheet: _Sheet)
 
     try:
         looked = look(sheet.rule or "1")
-    except Invalid as error:  # the rule names somebody who is not on the roll any more
+    except ValidationError as error:  # the rule names somebody who is not on the roll any more
         sheet.problems, whole = (*sheet.problems, *error.problems), False
         looked = look("1")
     moved = _moved(form, looked, whole=whole)
     sheet.problems, sheet.status = with_(moved, sheet.problems), 409 if moved else sheet.status
     approving = set(request.form.getlist("approves"))
-    votes = {line.member_id: Voice.approve for line in looked.lines if line.member_id in approving}
+    votes = {line.member_id: VoteChoice.approve for line in looked.lines if line.member_id in approving}
     page = render_template(
         "signoffs/open.html",
         letter=letter,
@@ -157,12 +164,12 @@ def _page(act: Act, letter: drafting.LetterView, form: RoundForm, sheet: _Sheet)
     return page, sheet.status if sheet.problems or sheet.wrong or form.errors else 200
 
 
-def _seal(act: Act) -> SealFacts:
+def _seal(act: Actor) -> SealFacts:
     """The key that the letter would be sealed with, which the room of the letters has."""
     return get_hooks().describe_seal(act.at)
 
 
-def _moved(form: RoundForm, looked: service.Outlook, *, whole: bool) -> tuple[Problem, ...]:
+def _moved(form: RoundForm, looked: service.Outlook, *, whole: bool) -> tuple[FieldError, ...]:
     """What changed since the page that was sent; rule and terms, which the reader sets, only on opening."""
     now, chosen = vars(looked.seen), {"rule", "terms"}
     others = show_now(form, {name: now[name] for name in now if name not in chosen}, MOVED)
@@ -170,13 +177,13 @@ def _moved(form: RoundForm, looked: service.Outlook, *, whole: bool) -> tuple[Pr
     return (*others, *own) if whole and "open" in request.form else others
 
 
-def _clocks(looked: service.Outlook, at: datetime) -> list[tuple[Sentence, str, tuple[Any, ...]]]:
+def _clocks(looked: service.Outlook, at: datetime) -> list[tuple[LazyMessage, str, tuple[Any, ...]]]:
     """Who reads the deadline in which time zone, with members' names where their clocks differ."""
     house, own = current_app.extensions["rensho-settings"].timezone, reader_zone().key
-    shown = [(say("The association"), house, ()), (say("You"), own, ())]
+    shown = [(msg("The association"), house, ()), (msg("You"), own, ())]
     hours = at.astimezone(ZoneInfo(house)).utcoffset()
     other = [
-        (say("Members"), zone, names)
+        (msg("Members"), zone, names)
         for zone, names in looked.zones.items()
         if at.astimezone(ZoneInfo(zone)).utcoffset() != hours
     ]

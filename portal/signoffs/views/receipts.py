@@ -11,19 +11,19 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.digest import canonical
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.receipts.labels import FACTORS
 from portal.signoffs.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 
 
 @route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)
 def receipt(signoff_id: str) -> ResponseReturnValue:
     """The receipt of an act."""
-    act = current_act()
+    act = current_actor()
     view = db.read(service.receipt, act, signoff_id=signoff_id)
     round_ = db.read(service.get_round, act, round_id=view.signoff.round_id)
     proof = db.read(service.proof_text, act, signoff_id=signoff_id)
@@ -33,16 +33,16 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
 @route(bp, "/signoffs/<signoff_id>/receipt.json", Permission.signoff_read)
 def receipt_json(signoff_id: str) -> ResponseReturnValue:
     """The receipt as a file."""
-    view = db.read(service.receipt, current_act(), signoff_id=signoff_id)
+    view = db.read(service.receipt, current_actor(), signoff_id=signoff_id)
     return _file(canonical(view.document), "application/json", f"receipt-{signoff_id[-8:]}.json")
 
 
 @route(bp, "/signoffs/<signoff_id>/receipt.tlog-proof", Permission.signoff_read)
 def receipt_proof(signoff_id: str) -> ResponseReturnValue:
     """The log proof of the act as a file."""
-    proof = db.read(service.proof_text, current_act(), signoff_id=signoff_id)
+    proof = db.read(service.proof_text, current_actor(), signoff_id=signoff_id)
     if proof is None:
-        raise NotFound(say("The log has not been signed over this entry yet. Try again in a few seconds."))
+        raise NotFound(msg("The log has not been signed over this entry yet. Try again in a few seconds."))
     return _file(proof.encode(), "text/plain; charset=utf-8", f"receipt-{signoff_id[-8:]}.tlog-proof")
 
 
@@ -64,9 +64,9 @@ def receipt_paper(signoff_id: str) -> ResponseReturnValue:
 
 def _proved(signoff_id: str) -> Mapping[str, Any]:
     vkey = current_app.extensions["rensho-log-key"].vkey
-    found = db.read(service.proof_document, current_act(), signoff_id=signoff_id, vkey=vkey)
+    found = db.read(service.proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
     if found is None:
-        raise NotFound(say("The log has not been signed over this entry yet. Try again in a few seconds."))
+        raise NotFound(msg("The log has not been signed over this entry yet. Try again in a few seconds."))
     return found
 
 

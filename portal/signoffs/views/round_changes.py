@@ -10,8 +10,8 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import NotFound, Problem, Refused
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.errors import FieldError, NotFound, PortalError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.parsing import instant_of
 from portal.core.permissions import Permission
 from portal.signoffs import service
@@ -21,18 +21,18 @@ from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp, problems_of
 from portal.signoffs.views.rounds import show_problems
 from portal.web.access import route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.jinja.filters import reader_zone
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 
 
 @route(bp, "/rounds/<round_id>/deadline", Permission.round_change, methods=("GET", "POST"))
 def extend(round_id: str) -> ResponseReturnValue:
     """Move the deadline on; asks once more where a demand of the letter would be due before it."""
-    act = current_act()
+    act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     form = ExtendForm(deadline=(view.deadline + timedelta(days=7)).astimezone(reader_zone()))
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     early: Mapping[int, date] = {}
     despite = ""
     if form.validate_on_submit():
@@ -42,16 +42,20 @@ def extend(round_id: str) -> ResponseReturnValue:
         if not early or request.form.get("despite") == despite:
             try:
                 db.run(
-                    service.extend_round, act, round_id=round_id, deadline=wanted,
-                    reason=form.reason.data or "", shown=_time(form.shown.data),
-                )  # fmt: skip
+                    service.extend_round,
+                    act,
+                    round_id=round_id,
+                    deadline=wanted,
+                    reason=form.reason.data or "",
+                    shown=_time(form.shown.data),
+                )
             except NotFound:
                 raise
-            except Refused as error:
+            except PortalError as error:
                 problems = problems_of(error)
             else:
-                sentence = say("The deadline is moved; everybody on the roll is told.")
-                return done(sentence, "signoffs.show", round_id=round_id)
+                sentence = msg("The deadline is moved; everybody on the roll is told.")
+                return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
     form.shown.data = view.deadline.isoformat()
     page = render_template(
         "signoffs/extend.html", round=view, form=form, problems=problems, early=early, despite=despite
@@ -67,17 +71,21 @@ def _time(text: str | None) -> datetime:
 @route(bp, "/rounds/<round_id>/visibility", Permission.round_change, methods=("POST",))
 def tighten(round_id: str) -> ResponseReturnValue:
     """From now on members see less of each other."""
-    act, wanted = current_act(), request.form.get("visibility", "")
+    act, wanted = current_actor(), request.form.get("visibility", "")
     try:
         db.run(
-            service.show_less, act, round_id=round_id,
+            service.show_less,
+            act,
+            round_id=round_id,
             visibility=Visibility(wanted) if wanted in set(Visibility) else Visibility.nothing,
-        )  # fmt: skip
+        )
     except NotFound:
         raise
-    except Refused as error:
+    except PortalError as error:
         return show_problems(act, round_id, problems_of(error))
-    return done(say("Members see less of each other from now on."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(
+        msg("Members see less of each other from now on."), "signoffs.show", round_id=round_id
+    )
 
 
 _LIST: Final = ("q", "state", "category", "vote", "sort", "order")
@@ -87,33 +95,33 @@ _LIST: Final = ("q", "state", "category", "vote", "sort", "order")
 @route(bp, "/rounds/<round_id>/reminders", Permission.round_remind, methods=("POST",))
 def remind(round_id: str) -> ResponseReturnValue:
     """Remind the selected members members, or with `all` everybody who is missing."""
-    act, chosen = current_act(), request.form.getlist("member")
+    act, chosen = current_actor(), request.form.getlist("member")
     view = db.read(service.get_round, act, round_id=round_id)
     if not chosen and not request.form.get("all"):
-        sentence: Sentence = say("Nobody was chosen, so nobody was reminded.")
+        sentence: LazyMessage = msg("Nobody was chosen, so nobody was reminded.")
     else:
         try:
             found = reminders.remind_now(act, round_id=round_id, member_ids=chosen or None)
         except NotFound:
             raise
-        except Refused as error:
+        except PortalError as error:
             return show_problems(act, round_id, problems_of(error))
         sentence = _outcome(found)
     if request.form.get("back") == "board":
         shown = {name: request.args[name] for name in _LIST if name in request.args}
-        return done(sentence, "desk.board", campaign_id=view.campaign_id, **shown)
-    return done(sentence, "signoffs.show", round_id=round_id)
+        return flash_and_redirect(sentence, "desk.board", campaign_id=view.campaign_id, **shown)
+    return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
 
 
-def _outcome(found: reminders.Reminded) -> Sentence:
+def _outcome(found: reminders.Reminded) -> LazyMessage:
     """How many were reminded, and why others were not."""
     recent, spent, alone = found.recent, found.spent, found.alone
-    said = say_n("%(n)s member was reminded.", "%(n)s members were reminded.", found.sent)
+    said = msg_plural("%(n)s member was reminded.", "%(n)s members were reminded.", found.sent)
     others = (
-        (recent, say("Reminded within the last day already: %(n)s.", n=recent)),
-        (spent, say("No reminder left by the association’s rule: %(n)s.", n=spent)),
-        (alone, say("Without anybody who can sign or manage: %(n)s.", n=alone)),
+        (recent, msg("Reminded within the last day already: %(n)s.", n=recent)),
+        (spent, msg("No reminder left by the association’s rule: %(n)s.", n=spent)),
+        (alone, msg("Without anybody who can sign or manage: %(n)s.", n=alone)),
     )
     for _n, one in (pair for pair in others if pair[0]):
-        said = say("%(first)s %(second)s", first=said, second=one)
+        said = msg("%(first)s %(second)s", first=said, second=one)
     return said

@@ -6,30 +6,30 @@ from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import NotFound, Problem, Refused
-from portal.core.i18n.messages import Sentence, say
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, NotFound, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.forms.answers import AnswerForm, CancelForm
 from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp, headings, problems_of
 from portal.web.access import route
-from portal.web.context import current_act
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
 
 
 @route(bp, "/rounds/<round_id>", Permission.round_read)
 def show(round_id: str) -> ResponseReturnValue:
     """A vote: for staff who stands how and what is missing; a member is led to its own page."""
-    act = current_act()
+    act = current_actor()
     if not act.is_staff:
         db.read(service.get_round, act, round_id=round_id)  # 404 if not ours
         return redirect(url_for("signoffs.sign", round_id=round_id), 303)
     return show_problems(act, round_id, ())
 
 
-def show_problems(act: Act, round_id: str, problems: tuple[Problem, ...]) -> ResponseReturnValue:
+def show_problems(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -> ResponseReturnValue:
     """Staff's page of a vote, with what kept an act from being done (for this room)."""
     view = db.read(service.get_round, act, round_id=round_id)
     at = view.counted_at(act.at)
@@ -37,7 +37,7 @@ def show_problems(act: Act, round_id: str, problems: tuple[Problem, ...]) -> Res
         lambda session, _act: (
             service.verdict(session, round_id, at),
             service.roll(session, round_id),
-            service.standing(session, round_id, at),
+            service.current_signoffs(session, round_id, at),
             service.waiting(session, round_id, at),
             service.reminders(session, round_id),
         ),
@@ -64,30 +64,32 @@ def show_problems(act: Act, round_id: str, problems: tuple[Problem, ...]) -> Res
 @route(bp, "/rounds/<round_id>/close", Permission.round_close, methods=("POST",))
 def close(round_id: str) -> ResponseReturnValue:
     """Declare the letter carried before the deadline."""
-    act = current_act()
+    act = current_actor()
     try:
         view = db.run(service.close_round, act, round_id=round_id)
-    except Refused as error:
+    except PortalError as error:
         return show_problems(act, round_id, problems_of(error))
-    return done(_outcome(view.state), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(_outcome(view.state), "signoffs.show", round_id=round_id)
 
 
-def _outcome(state: str) -> Sentence:
+def _outcome(state: str) -> LazyMessage:
     return {
-        "carried": say("The letter is carried; the officers are asked to countersign."),
-        "lapsed": say("The deadline has passed without a quorum; the vote has lapsed."),
-    }.get(state, say("The vote is over."))
+        "carried": msg("The letter is carried; the officers are asked to countersign."),
+        "lapsed": msg("The deadline has passed without a quorum; the vote has lapsed."),
+    }.get(state, msg("The vote is over."))
 
 
 @route(bp, "/rounds/<round_id>/cancel", Permission.round_cancel, methods=("POST",))
 def cancel(round_id: str) -> ResponseReturnValue:
     """End the vote without a result."""
-    act, form = current_act(), CancelForm()
+    act, form = current_actor(), CancelForm()
     try:
         db.run(service.cancel_round, act, round_id=round_id, reason=form.reason.data or "")
-    except Refused as error:
+    except PortalError as error:
         return show_problems(act, round_id, problems_of(error))
-    return done(say("The vote is cancelled; the members are told."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(
+        msg("The vote is cancelled; the members are told."), "signoffs.show", round_id=round_id
+    )
 
 
 @route(
@@ -98,21 +100,24 @@ def cancel(round_id: str) -> ResponseReturnValue:
 )
 def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Answer a reservation."""
-    act, form = current_act(), AnswerForm()
+    act, form = current_actor(), AnswerForm()
     try:
         db.run(
-            service.answer_reservation, act, reservation_id=reservation_id, answer=form.answer.data or "",
+            service.answer_reservation,
+            act,
+            reservation_id=reservation_id,
+            answer=form.answer.data or "",
             round_id=round_id,
-        )  # fmt: skip
+        )
     except NotFound:
         raise
-    except Refused as error:
+    except PortalError as error:
         return show_problems(act, round_id, problems_of(error))
-    return done(say("The answer is sent to the member."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(msg("The answer is sent to the member."), "signoffs.show", round_id=round_id)
 
 
 @route(bp, "/drafts/<letter_id>/abandon", Permission.letter_abandon, methods=("POST",))
 def abandon(letter_id: str) -> ResponseReturnValue:
     """Give a letter up; here and not in the drafting room, which does not know whether it is issued."""
-    db.run(service.abandon_letter, current_act(), letter_id=letter_id)
-    return done(say("The letter is given up."), "drafting.letter", letter_id=letter_id)
+    db.run(service.abandon_letter, current_actor(), letter_id=letter_id)
+    return flash_and_redirect(msg("The letter is given up."), "drafting.letter", letter_id=letter_id)

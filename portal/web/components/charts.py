@@ -28,7 +28,7 @@ class Table:
 
 
 @dataclass(frozen=True)
-class Shown:
+class ChartFigure:
     """One figure of a page: `drawings` are its pictures for wide and narrow places; none without data.
 
     `name` is the last part of its addresses; `note` says what cannot be seen in the picture; `nothing`

@@ -12,9 +12,9 @@ from typing import Final
 
 from flask import url_for
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.web.context import current_act
+from portal.web.context import current_actor
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class Shortcut:
     """
 
     keys: tuple[str, ...]
-    words: Sentence
+    words: LazyMessage
     endpoint: str = ""
     target: str = ""
     permission: Permission | None = None
@@ -40,27 +40,27 @@ class Shortcut:
 _MAIN_BUTTON: Final = "main .btn:not(.btn-secondary, .btn-danger)"
 
 SHORTCUTS: Final[Sequence[Shortcut]] = (
-    Shortcut(("?",), say("Show this list"), target="#keys"),
-    Shortcut(("/",), say("Search"), target="#find", permission=Permission.search_use),
+    Shortcut(("?",), msg("Show this list"), target="#keys"),
+    Shortcut(("/",), msg("Search"), target="#find", permission=Permission.search_use),
     Shortcut(
-        ("m",), say("Go to the main button of the page"), target="main .btn:not(.btn-secondary, .btn-danger)"
+        ("m",), msg("Go to the main button of the page"), target="main .btn:not(.btn-secondary, .btn-danger)"
     ),
-    Shortcut(("j",), say("Next line of the table"), target="row+"),
-    Shortcut(("k",), say("Line before in the table"), target="row-"),
-    Shortcut(("n",), say("Next page of the table"), target="a[rel=next]"),
-    Shortcut(("p",), say("Page before of the table"), target="a[rel=prev]"),
-    Shortcut(("g", "h"), say("Home"), endpoint="desk.home"),
-    Shortcut(("g", "c"), say("Campaigns"), endpoint="campaigns.index", permission=Permission.campaign_read),
-    Shortcut(("g", "m"), say("Members"), endpoint="members.index", permission=Permission.member_read),
+    Shortcut(("j",), msg("Next line of the table"), target="row+"),
+    Shortcut(("k",), msg("Line before in the table"), target="row-"),
+    Shortcut(("n",), msg("Next page of the table"), target="a[rel=next]"),
+    Shortcut(("p",), msg("Page before of the table"), target="a[rel=prev]"),
+    Shortcut(("g", "h"), msg("Home"), endpoint="desk.home"),
+    Shortcut(("g", "c"), msg("Campaigns"), endpoint="campaigns.index", permission=Permission.campaign_read),
+    Shortcut(("g", "m"), msg("Members"), endpoint="members.index", permission=Permission.member_read),
     Shortcut(
-        ("g", "i"), say("Messages"), endpoint="notifications.index", permission=Permission.messages_read
+        ("g", "i"), msg("Messages"), endpoint="notifications.index", permission=Permission.messages_read
     ),
-    Shortcut(("g", "v"), say("Check a letter"), endpoint="letters.verify"),
-    Shortcut(("g", "a"), say("Your account"), endpoint="identity.account"),
+    Shortcut(("g", "v"), msg("Check a letter"), endpoint="letters.verify"),
+    Shortcut(("g", "a"), msg("Your account"), endpoint="identity.account"),
 )
 
 
 def shortcuts() -> list[Shortcut]:
     """Those that the acting person has."""
-    act = current_act()
+    act = current_actor()
     return [one for one in SHORTCUTS if one.permission is None or act.may(one.permission)]

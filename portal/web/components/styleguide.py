@@ -32,12 +32,12 @@ from wtforms.widgets import CheckboxInput, ListWidget
 from portal.config import Settings
 from portal.core import normalization
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.lib.charts import bars
-from portal.lib.charts.shapes import Said
+from portal.lib.charts.shapes import ChartLabels
 from portal.web.access import public
-from portal.web.components.charts import Shown, drawings, table
+from portal.web.components.charts import ChartFigure, drawings, table
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Choice, Column, Slice, Spec
 from portal.web.forms import Form
@@ -119,13 +119,13 @@ def _letter() -> dict[str, Any]:
     }
 
 
-def _picture() -> Shown:
+def _picture() -> ChartFigure:
     """A chart with the table behind it."""
     names = [gettext("approve"), gettext("other answers"), gettext("no answer yet")]
     stacks = [bars.Stack("animation", (9, 1, 4)), bars.Stack("publishing", (3, 0, 2))]
     title = gettext("Participation by category")
-    said = Said("sample", title, "; ".join(f"{one.label} {one.total}" for one in stacks))
-    return Shown(
+    said = ChartLabels("sample", title, "; ".join(f"{one.label} {one.total}" for one in stacks))
+    return ChartFigure(
         "sample",
         title,
         drawings(lambda width: bars.stacked(stacks, said=said, names=names, width=width)),
@@ -137,27 +137,40 @@ def _picture() -> Shown:
 def _line(waiting: Any, now: datetime) -> Any:
     """A campaign as staff see it on their first page."""
     campaign = SimpleNamespace(
-        id="0", stage="letter", title={"en": "Fable Video 2", "ja": "「Fable Video 2」の件"},
+        id="0",
+        stage="letter",
+        title={"en": "Fable Video 2", "ja": "「Fable Video 2」の件"},
         addressee={"names": {"en": "Example Motion Labs, Inc."}},
-    )  # fmt: skip
-    condition = SimpleNamespace(have=23, need=24, sentence=say("Members that have approved"))
+    )
+    condition = SimpleNamespace(have=23, need=24, sentence=msg("Members that have approved"))
     board = SimpleNamespace(
-        campaign=campaign, issue=None, round=SimpleNamespace(state="open", deadline=now + timedelta(days=8)),
+        campaign=campaign,
+        issue=None,
+        round=SimpleNamespace(state="open", deadline=now + timedelta(days=8)),
         verdict=SimpleNamespace(conditions=[condition]),
-    )  # fmt: skip
+    )
     late = SimpleNamespace(**{**waiting.__dict__, "overdue": True})
     return SimpleNamespace(board=board, next=waiting, beside=[late])
 
 
-def _errand(steps: list[Sentence]) -> Any:
+def _errand(steps: list[LazyMessage]) -> Any:
     """Work in the background, in its second step."""
     made = [SimpleNamespace(words=words, unit="rows") for words in steps]
     return SimpleNamespace(
-        id="0", title=say("Read “%(name)s”", name="works.xlsx"), state=SimpleNamespace(value="running"),
-        is_open=True, steps=made, step=1, current=made[1], done=12_000, total=20_000, percent=44,
-        left=say("less than a minute"), is_quiet=lambda _now: True,
-        said=say_n("%(n)s row is left out.", "%(n)s rows are left out.", 3),
-    )  # fmt: skip
+        id="0",
+        title=msg("Read “%(name)s”", name="works.xlsx"),
+        state=SimpleNamespace(value="running"),
+        is_open=True,
+        steps=made,
+        step=1,
+        current=made[1],
+        done=12_000,
+        total=20_000,
+        percent=44,
+        left=msg("less than a minute"),
+        is_quiet=lambda _now: True,
+        said=msg_plural("%(n)s row is left out.", "%(n)s rows are left out.", 3),
+    )
 
 
 @public(bp, "/styleguide")
@@ -170,17 +183,29 @@ def styleguide() -> ResponseReturnValue:
     form = SampleForm(formdata=None, one="JP", which="yes", agreed=True, some=["a"])
     form.wrong.errors = [_l("This field is required.")]
     waiting = SimpleNamespace(
-        sentence=say("Open the vote on the latest revision."), label=say("Open the vote"),
-        endpoint="desk.home", values={}, permission=Permission.desk_open.value,
-    )  # fmt: skip
+        sentence=msg("Open the vote on the latest revision."),
+        label=msg("Open the vote"),
+        endpoint="desk.home",
+        values={},
+        permission=Permission.desk_open.value,
+    )
     names = {"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}
     return render_template(
-        "styleguide.html", lines=[_line(waiting, now)], form=form, now=now, later=now + timedelta(days=8),
-        day=date(2026, 11, 26), listing=listing(_LISTED).of(Slice((), 2, 3, 101)),
-        words=normalization.asked("takahashi"), names=names, picture=_picture(),
-        redline=_redline(), letter=_letter(),
+        "styleguide.html",
+        lines=[_line(waiting, now)],
+        form=form,
+        now=now,
+        later=now + timedelta(days=8),
+        day=date(2026, 11, 26),
+        listing=listing(_LISTED).of(Slice((), 2, 3, 101)),
+        words=normalization.asked("takahashi"),
+        names=names,
+        picture=_picture(),
+        redline=_redline(),
+        letter=_letter(),
         waiting=waiting,
-        errand=_errand([say("Read the file"), say("Check every row"), say("Keep the rows for the preview")]),
+        errand=_errand([msg("Read the file"), msg("Check every row"), msg("Keep the rows for the preview")]),
         square=Markup('<svg width="66" height="66"><path d="M9 9h21v21h-21z"/></svg>'),
-        title={"en": "General Counsel", "ja": "法務部長"}, digest="sha256:" + "3f9a" * 16,
-    )  # fmt: skip
+        title={"en": "General Counsel", "ja": "法務部長"},
+        digest="sha256:" + "3f9a" * 16,
+    )

@@ -9,7 +9,7 @@ from typing import Any
 from flask import request, url_for
 
 from portal.web.components import tables
-from portal.web.components.tables import Choice, Slice, Spec, Wanted
+from portal.web.components.tables import Choice, Slice, Spec, TableQuery
 
 
 @dataclass(frozen=True)
@@ -27,7 +27,7 @@ class Listing:
     """What the macros under “Tables that sort” are given. ``kept`` are the address's other parameters."""
 
     spec: Spec
-    wanted: Wanted
+    wanted: TableQuery
     endpoint: str
     kept: tuple[tuple[str, str], ...]
     page: int = 1
@@ -38,7 +38,7 @@ class Listing:
         """The same with the counts of what is shown."""
         return replace(self, page=shown.page, pages=shown.pages, found=shown.found)
 
-    def address(self, asked: Wanted, **more: str) -> str:
+    def address(self, asked: TableQuery, **more: str) -> str:
         """The address of the same page, asked otherwise."""
         values: dict[str, Any] = {}
         for name, value in self.kept:

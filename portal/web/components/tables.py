@@ -68,7 +68,7 @@ class Spec:
 
 
 @dataclass(frozen=True)
-class Wanted:
+class TableQuery:
     """What an address asks of a list. ``chosen`` by filter, without those that are not set."""
 
     sort: str
@@ -88,7 +88,7 @@ class Wanted:
         return bool(self.text or self.chosen)
 
 
-def wanted(spec: Spec, query: Mapping[str, str]) -> Wanted:
+def wanted(spec: Spec, query: Mapping[str, str]) -> TableQuery:
     """What *query* (the first value of each parameter) asks for; whatever is not declared is not heard."""
     column = spec.column(query.get(SORT, "")) or spec.column(spec.sort)
     assert column is not None, f"the list is sorted by {spec.sort}, which is no column"
@@ -101,10 +101,10 @@ def wanted(spec: Spec, query: Mapping[str, str]) -> Wanted:
         if query.get(one.name, "") and query[one.name] in {value for value, _ in one.options}
     }
     text = query.get(spec.text_name, "").strip()[:LONGEST] if spec.text is not None else ""
-    return Wanted(column.name, falls, max(page, 1), text, chosen, query.get(SELECT) == "all")
+    return TableQuery(column.name, falls, max(page, 1), text, chosen, query.get(SELECT) == "all")
 
 
-def parameters(spec: Spec, asked: Wanted) -> dict[str, str]:
+def parameters(spec: Spec, asked: TableQuery) -> dict[str, str]:
     """The parameters of an address that ask for it again; what is the default is left out."""
     found: dict[str, str] = {}
     if asked.text:
@@ -121,7 +121,7 @@ def parameters(spec: Spec, asked: Wanted) -> dict[str, str]:
     return found
 
 
-def sorted_by(spec: Spec, asked: Wanted, name: str) -> Wanted:
+def sorted_by(spec: Spec, asked: TableQuery, name: str) -> TableQuery:
     """What a click on a column's head asks for: its order, or the other way round; from the first page."""
     column = spec.column(name)
     if column is None:
@@ -151,7 +151,7 @@ def cut(found: int, page: int, size: int) -> tuple[int, int, int]:
 
 
 def arranged(
-    spec: Spec, asked: Wanted, rows: Iterable[T], keys: Mapping[str, Callable[[T], Any]]
+    spec: Spec, asked: TableQuery, rows: Iterable[T], keys: Mapping[str, Callable[[T], Any]]
 ) -> Slice[T]:
     """A page of *rows* (filtered already) in the order asked for; rows alike stay as they stand.
 
@@ -160,7 +160,7 @@ def arranged(
     return paged(spec, asked, in_order(rows, keys[asked.sort], descending=asked.descending))
 
 
-def paged(spec: Spec, asked: Wanted, rows: Sequence[T]) -> Slice[T]:
+def paged(spec: Spec, asked: TableQuery, rows: Sequence[T]) -> Slice[T]:
     """The page that is asked for of *rows*, which are filtered and in order."""
     page, pages, first = cut(len(rows), asked.page, spec.size)
     return Slice(tuple(rows[first : first + spec.size]), page, pages, len(rows))

@@ -18,7 +18,7 @@ from markupsafe import Markup, escape
 from portal.config import Settings
 from portal.core.i18n.categories import category_words
 from portal.core.i18n.dates import Style, locale_of, write_day, write_instant, zones
-from portal.core.i18n.messages import Sentence, text_in
+from portal.core.i18n.messages import LazyMessage, text_in
 from portal.core.i18n.salutations import (
     TO_COMPANY,
     TO_PERSON,
@@ -36,7 +36,7 @@ THEMES: Final = ("light", "dark")
 
 def finalize(value: Any) -> Any:
     """What Jinja prints for a value: a sentence is rendered in the page's language."""
-    return value.render(language()) if isinstance(value, Sentence) else value
+    return value.render(language()) if isinstance(value, LazyMessage) else value
 
 
 # --- the reader -------------------------------------------------------------------------------------

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.ids import new_id
 from portal.works.claim_rules import Answer, Ruling
@@ -109,7 +109,7 @@ def of_campaign(session: Session, campaign_id: str) -> Decided:
 
 
 def write_answers(
-    session: Session, act: Act, campaign_id: str, member_id: str, given: Iterable[tuple[Claim, Answer]]
+    session: Session, act: Actor, campaign_id: str, member_id: str, given: Iterable[tuple[Claim, Answer]]
 ) -> None:
     """A member says this of these works."""
     said: dict[bool, dict[str, Answer]] = {True: {}, False: {}}
@@ -131,7 +131,11 @@ def write_answers(
 
 
 def write_rulings(
-    session: Session, act: Act, campaign_id: str, given: Iterable[tuple[Claim, Collection[str]]], reason: str
+    session: Session,
+    act: Actor,
+    campaign_id: str,
+    given: Iterable[tuple[Claim, Collection[str]]],
+    reason: str,
 ) -> None:
     """Staff decide to whom (member ids) each of these works belongs."""
     owners = {}
@@ -151,18 +155,24 @@ def write_rulings(
 
 
 def _add(
-    session: Session, act: Act, campaign_id: str, claim: Claim, row_keys: Iterable[str], **values: object
+    session: Session, act: Actor, campaign_id: str, claim: Claim, row_keys: Iterable[str], **values: object
 ) -> None:
     decision = ClaimDecision(
-        id=new_id(), campaign_id=campaign_id, key=claim.key, member_ids=sorted(claim.claiming),
-        row_keys=sorted(row_keys), decided_at=act.at, decided_by=act.person_id, **values,
-    )  # fmt: skip
+        id=new_id(),
+        campaign_id=campaign_id,
+        key=claim.key,
+        member_ids=sorted(claim.claiming),
+        row_keys=sorted(row_keys),
+        decided_at=act.at,
+        decided_by=act.person_id,
+        **values,
+    )
     session.add(decision)
 
 
 def _log(
     session: Session,
-    act: Act,
+    act: Actor,
     verb: str,
     campaign_id: str,
     said: Mapping[str, object],

@@ -10,11 +10,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import POLICY, Permission
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.works.claim_rules import Own, seen_by
+from portal.works.claim_rules import MemberClaimStatus, seen_by
 from portal.works.claims.decisions import keys_in
 from portal.works.claims.service import shared_claims
 from portal.works.dto import SubmissionView
@@ -23,7 +23,7 @@ from portal.works.submissions.overlaps import known_to
 from portal.works.submissions.service import submissions
 
 
-def tell_of_claims(act: Act, payload: Mapping[str, Any]) -> None:
+def tell_of_claims(act: Actor, payload: Mapping[str, Any]) -> None:
     """Write to everybody whose word a submission has made necessary; done twice, it writes once.
 
     Long lists take their time to be matched: nothing is locked meanwhile.
@@ -34,7 +34,7 @@ def tell_of_claims(act: Act, payload: Mapping[str, Any]) -> None:
         db.run(_write, act, submission_id=submission_id, campaign_id=campaign_id, asked=asked)
 
 
-def _news(session: Session, _act: Act, *, submission_id: str) -> tuple[str, Mapping[str, int]]:
+def _news(session: Session, _act: Actor, *, submission_id: str) -> tuple[str, Mapping[str, int]]:
     submission = session.get_one(Submission, submission_id)
     latest = submissions(session, submission.campaign_id)
     if submission.member_id not in latest or latest[submission.member_id].id != submission_id:
@@ -43,7 +43,7 @@ def _news(session: Session, _act: Act, *, submission_id: str) -> tuple[str, Mapp
 
 
 def _write(
-    session: Session, act: Act, *, submission_id: str, campaign_id: str, asked: Mapping[str, int]
+    session: Session, act: Actor, *, submission_id: str, campaign_id: str, asked: Mapping[str, int]
 ) -> None:
     for member_id, count in asked.items():
         for seat in members.live_seats(session, member_id, *POLICY[Permission.claim_mark].roles):
@@ -86,5 +86,9 @@ def _asked(
     for claim in claims:
         last = max((latest[one] for one in claim.rows), key=lambda one: (one.submitted_at, one.id))
         if last.id == submission.id and claim.key not in known and not known.issuperset(keys[claim.key]):
-            found.update(one for one in claim.rows if seen_by(one, claim.answers, claim.finding) is Own.asked)
+            found.update(
+                one
+                for one in claim.rows
+                if seen_by(one, claim.answers, claim.finding) is MemberClaimStatus.asked
+            )
     return found

@@ -17,9 +17,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.works.claim_rules import NOT_OURS, Answer, find, seen_by
 from portal.works.claims import decisions
@@ -40,9 +40,9 @@ MOST_SHARES: Final = 5
 # --- for staff ------------------------------------------------------------------------------------
 
 
-def claims(session: Session, act: Act, *, campaign_id: str) -> tuple[Claim, ...]:
+def claims(session: Session, act: Actor, *, campaign_id: str) -> tuple[Claim, ...]:
     """Every work of the campaign that several members list, for staff; and what a member gave up."""
-    require(act, Permission.claim_read)
+    require_permission(act, Permission.claim_read)
     if not act.is_staff:
         raise NotFound
     found = _now(session, campaign_id)
@@ -57,7 +57,7 @@ def shared_claims(session: Session, campaign_id: str) -> tuple[Claim, ...]:
 
 def settle(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     reason: str,
@@ -68,13 +68,13 @@ def settle(
     """Staff decide, with a reason, whose the works of *keys* are (None: of all that are open). How many.
 
     *owners* are member ids by key, among those who claim the work; without them it belongs to all of these.
-    *shown* is `Claim.digest` by key, as it was on the screen: `Stale` if somebody said something else since.
+    *shown* is `Claim.digest` by key, as it was on the screen: `StaleDataError` if somebody said something else since.
     Raises `NotFound` for no campaign, and for a title that does not stand in two lists.
     """
-    require(act, Permission.claim_settle)
+    require_permission(act, Permission.claim_settle)
     campaigns.get(session, act, campaign_id)
     if not reason.strip():
-        raise Invalid([Problem("reason", say("Say on what basis; it is kept with the decision."))])
+        raise ValidationError([FieldError("reason", msg("Say on what basis; it is kept with the decision."))])
     found = {one.key: one for one in _now(session, campaign_id).claims}
     if keys is None:
         keys = [key for key, one in found.items() if not one.settled]
@@ -82,13 +82,15 @@ def settle(
     for key in dict.fromkeys(keys):
         claim = found.get(key)
         if claim is None:
-            raise NotFound(say("This title does not stand in two lists any more."))
+            raise NotFound(msg("This title does not stand in two lists any more."))
         if shown is not None and shown.get(key) != claim.digest:
-            raise Stale(say("Somebody has answered, or lists the title anew. Look at it again, then decide."))
+            raise StaleDataError(
+                msg("Somebody has answered, or lists the title anew. Look at it again, then decide.")
+            )
         chosen = claim.claiming if owners is None else frozenset(owners.get(key, ()))
         if not chosen or not chosen <= claim.claiming:
-            raise Invalid(
-                [Problem("reason", say("Choose for each title whose it is, of those who claim it."))]
+            raise ValidationError(
+                [FieldError("reason", msg("Choose for each title whose it is, of those who claim it."))]
             )
         if chosen != claim.finding.owners:
             new.append((claim, chosen))
@@ -99,23 +101,23 @@ def settle(
 # --- for a member ---------------------------------------------------------------------------------
 
 
-def own_claims(session: Session, act: Act, *, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
+def own_claims(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
     """The works of *member_id* that another member lists too, without saying who.
 
     Those that it has given up are among them, whether another still lists them or not.
     """
-    require(act, Permission.claim_read, member_id=member_id)
+    require_permission(act, Permission.claim_read, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
     return _own_claims(session, campaign_id, member_id)
 
 
-@db.once
+@db.cached_query
 def _own_claims(session: Session, campaign_id: str, member_id: str) -> tuple[OwnClaim, ...]:
     found = _around(session, campaign_id, member_id)
     return tuple(_seen(one, member_id) for one in _of_member(session, found, member_id).values())
 
 
-@db.once
+@db.cached_query
 def open_claims(session: Session, campaign_id: str, member_id: str | None = None) -> int:
     """How many are unsettled; with *member_id*, of how many something is asked of that member."""
     found = _around(session, campaign_id, member_id).claims
@@ -124,25 +126,25 @@ def open_claims(session: Session, campaign_id: str, member_id: str | None = None
     return sum(_seen(one, member_id).asked for one in found if member_id in one.rows)
 
 
-def mark_joint(session: Session, act: Act, *, campaign_id: str, member_id: str, keys: Iterable[str]) -> int:
+def mark_joint(session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str]) -> int:
     """The member says that it owns these works with whoever else lists them, as its list says. How many."""
-    require(act, Permission.claim_mark, member_id=member_id)
+    require_permission(act, Permission.claim_mark, member_id=member_id)
     return _answer(session, act, campaign_id, member_id, dict.fromkeys(keys))
 
 
 def answer_claims(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, keys: Iterable[str], answer: Answer
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str], answer: Answer
 ) -> int:
     """The member says the same of each of these works; what it said before counts no more. How many are new.
 
     Raises `NotFound` for a title that another member does not list, `Conflict` after too many shares.
     """
-    require(act, Permission.claim_mark, member_id=member_id)
+    require_permission(act, Permission.claim_mark, member_id=member_id)
     return _answer(session, act, campaign_id, member_id, dict.fromkeys(keys, answer))
 
 
 def _answer(
-    session: Session, act: Act, campaign_id: str, member_id: str, given: Mapping[str, Answer | None]
+    session: Session, act: Actor, campaign_id: str, member_id: str, given: Mapping[str, Answer | None]
 ) -> int:
     """*given* by key; None: as the list says, unless the member has said more already."""
     campaigns.require_joined(session, campaign_id, member_id)
@@ -154,7 +156,7 @@ def _answer(
     for key, said in given.items():
         claim = own.get(key)
         if claim is None:
-            raise NotFound(say("This title does not stand in another member’s list any more."))
+            raise NotFound(msg("This title does not stand in another member’s list any more."))
         before = claim.answers[member_id]
         if said is None and before is not None and before.ours:
             continue
@@ -164,7 +166,7 @@ def _answer(
         keys = (claim.key, *claim.found_by[member_id])
         if answer.share is not None and found.decided.shares_given(member_id, keys) >= MOST_SHARES:
             raise Conflict(
-                say(
+                msg(
                     "Your company has given its share of a title %(n)s times. Ask the association to decide.",
                     n=MOST_SHARES,
                 )

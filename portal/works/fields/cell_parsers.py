@@ -1,6 +1,6 @@
 """What the text of one cell means, by its column: dates, kinds, shares, names. Pure.
 
-Each function takes a text and gives the value, or raises `Wrong` with what is wrong and what to write
+Each function takes a text and gives the value, or raises `CellError` with what is wrong and what to write
 instead. An empty text is the field's empty value; nobody is asked to know everything.
 """
 
@@ -15,18 +15,18 @@ from typing import Final
 
 from babel.core import Locale
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.text.font_fallback import unprintable
-from portal.works.fields.columns import Column, plain, words
+from portal.works.fields.columns import Column, normalize_header, words
 from portal.works.fields.identifiers import BadIdentifier, Identifier, Scheme, check, recognise
 from portal.works.fields.territories import UnknownTerritory, parse
 from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, TitleType
 
 
-class Wrong(ValueError):  # noqa: N818 - it reads as what happened
+class CellError(ValueError):  # noqa: N818 - it reads as what happened
     """The text cannot be what the column holds; ``sentence`` says why."""
 
-    def __init__(self, sentence: Sentence) -> None:
+    def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
         self.sentence = sentence
 
@@ -64,13 +64,13 @@ def text(column: Column, cell: str) -> str:
     if _ESCAPED_FORMULA.match(cell):
         cell = cell[1:]  # what our own exports put in front, see `portal.works.formats.spreadsheet.harmless`
     if INVISIBLE.search(cell):
-        raise Wrong(say("There are invisible control characters in this cell. Type the text again."))
+        raise CellError(msg("There are invisible control characters in this cell. Type the text again."))
     found = cell.strip() if column in SEVERAL else " ".join(cell.split())
     if len(found) > longest(column):
-        raise Wrong(say("This is longer than %(most)s characters.", most=longest(column)))
+        raise CellError(msg("This is longer than %(most)s characters.", most=longest(column)))
     if column in PRINTED and not found.isascii() and (code := unprintable(found, "sans")):
-        raise Wrong(
-            say("No typeface of the letter has the character %(code)s; write it another way.", code=code)
+        raise CellError(
+            msg("No typeface of the letter has the character %(code)s; write it another way.", code=code)
         )
     return found
 
@@ -78,7 +78,7 @@ def text(column: Column, cell: str) -> str:
 def url(given: str) -> str:
     """An address of the web, unchanged."""
     if given and not re.fullmatch(r"https?://[^\s/?#\"'<>]+[^\s\"'<>]*", given):
-        raise Wrong(say("“%(text)s” is no web address. It begins with https://.", text=given[:80]))
+        raise CellError(msg("“%(text)s” is no web address. It begins with https://.", text=given[:80]))
     return given
 
 
@@ -98,10 +98,10 @@ def kind(given: str) -> Kind:
     """What a work is; *other* where nothing is said."""
     if not given:
         return Kind.other
-    found = _KINDS.get(plain(given))
+    found = _KINDS.get(normalize_header(given))
     if found is None:
-        raise Wrong(
-            say(
+        raise CellError(
+            msg(
                 "“%(text)s” is no kind of work we know. Write film, tv, manga, novel, game, music, or other.",
                 text=given,
             )
@@ -113,9 +113,11 @@ def listing(given: str) -> Listing | None:
     """Where a work may be listed."""
     if not given:
         return None
-    found = _LISTINGS.get(plain(given))
+    found = _LISTINGS.get(normalize_header(given))
     if found is None:
-        raise Wrong(say("“%(text)s” is not understood. Write public, addressee, or withheld.", text=given))
+        raise CellError(
+            msg("“%(text)s” is not understood. Write public, addressee, or withheld.", text=given)
+        )
     return found
 
 
@@ -123,10 +125,10 @@ def role(given: str) -> Role | None:
     """By what right the member speaks for the work."""
     if not given:
         return None
-    found = _ROLES.get(plain(given))
+    found = _ROLES.get(normalize_header(given))
     if found is None:
-        raise Wrong(
-            say(
+        raise CellError(
+            msg(
                 "“%(text)s” is no role we know. Write owner, author, licensee, committee, or agent.",
                 text=given[:80],
             )
@@ -136,13 +138,13 @@ def role(given: str) -> Role | None:
 
 def rights(given: str) -> tuple[Right, ...]:
     """Which rights the member has, in their own order; none for all of them."""
-    parts = [plain(part) for part in re.split(r"[|;,、，；\n/・]", given) if part.strip()]
+    parts = [normalize_header(part) for part in re.split(r"[|;,、，；\n/・]", given) if part.strip()]
     if any(part in _ALL_RIGHTS for part in parts):
         return ()
     found = {_RIGHTS.get(part) for part in parts}
     if None in found:
-        raise Wrong(
-            say(
+        raise CellError(
+            msg(
                 "“%(text)s” is not understood. Write all, or some of: reproduction, transmission, "
                 "adaptation, merchandising, neighbouring.",
                 text=given[:80],
@@ -155,16 +157,26 @@ def reserved(given: str) -> bool | None:
     """Whether text and data mining is reserved."""
     if not given:
         return None
-    found = _YES_NO.get(plain(given))
+    found = _YES_NO.get(normalize_header(given))
     if found is None:
-        raise Wrong(say("“%(text)s” is not understood. Write yes or no.", text=given[:80]))
+        raise CellError(msg("“%(text)s” is not understood. Write yes or no.", text=given[:80]))
     return found
 
 
 # --- numbers and dates ----------------------------------------------------------------------------
 
-_ERAS: Final = {"明治": 1867, "大正": 1911, "昭和": 1925, "平成": 1988, "令和": 2018,
-                "m": 1867, "t": 1911, "s": 1925, "h": 1988, "r": 2018}  # fmt: skip
+_ERAS: Final = {
+    "明治": 1867,
+    "大正": 1911,
+    "昭和": 1925,
+    "平成": 1988,
+    "令和": 2018,
+    "m": 1867,
+    "t": 1911,
+    "s": 1925,
+    "h": 1988,
+    "r": 2018,
+}
 _DATE = re.compile(
     r"(?P<y>[0-9]{4})(?:年|[-‐/.])?(?:\s*(?P<m>[0-9]{1,2})(?:月|[-‐/.])?(?:\s*(?P<d>[0-9]{1,2})日?)?)?"
     r"(?:[ t][0-9:.z+]+)?"
@@ -192,10 +204,10 @@ def day(given: str) -> str:
     elif found := _DATE.fullmatch(normal):
         year = int(found["y"])
     else:
-        raise Wrong(say("“%(text)s” is not a date. Write 2012, 2012-04-13 or 平成24年.", text=given[:80]))
+        raise CellError(msg("“%(text)s” is not a date. Write 2012, 2012-04-13 or 平成24年.", text=given[:80]))
     month, number = int(found["m"] or 0), int(found["d"] or 0)
     if not _possible(year, month, number, has_month=bool(found["m"])):
-        raise Wrong(say("“%(text)s” is no possible date.", text=given[:80]))
+        raise CellError(msg("“%(text)s” is no possible date.", text=given[:80]))
     return f"{year:04d}" + (f"-{month:02d}" if month else "") + (f"-{number:02d}" if number else "")
 
 
@@ -227,7 +239,7 @@ def share(given: str) -> Fraction | None:
         value = Fraction(number[1])
         found = value if value <= 1 and not number[2] else value / 100
     if found is None or not 0 < found <= 1:
-        raise Wrong(say("“%(text)s” is no share. Write 50%% or 1/3.", text=given[:80]))
+        raise CellError(msg("“%(text)s” is no share. Write 50%% or 1/3.", text=given[:80]))
     return found
 
 
@@ -265,10 +277,10 @@ def co_owners(given: str) -> tuple[CoOwner, ...]:
         one = _co_owner(entry)
         found.setdefault(one.name, one)
     if len(found) > MAX_CO_OWNERS:
-        raise Wrong(say("There are more than %(most)s names.", most=MAX_CO_OWNERS))
+        raise CellError(msg("There are more than %(most)s names.", most=MAX_CO_OWNERS))
     total = sum((one.share for one in found.values() if one.share is not None), Fraction(0))
     if total > 1:
-        raise Wrong(say("The shares of the co-owners add up to more than 100 %."))
+        raise CellError(msg("The shares of the co-owners add up to more than 100 %."))
     return tuple(found.values())
 
 
@@ -277,12 +289,12 @@ def _co_owner(entry: str) -> CoOwner:
     name, about = _about(entry)
     part, agrees = None, None
     for word in about:
-        if plain(word) in _AGREES:
-            agrees = _AGREES[plain(word)]
+        if normalize_header(word) in _AGREES:
+            agrees = _AGREES[normalize_header(word)]
             continue
         try:
             part = share(word)
-        except Wrong:
+        except CellError:
             return CoOwner(entry)
     return CoOwner(name, part, agrees) if about else CoOwner(entry)
 
@@ -303,9 +315,9 @@ def other_titles(given: str) -> tuple[OtherTitle, ...]:
     """
     found = dict.fromkeys(_other_title(entry) for entry in _entries(given, _APART))
     if len(found) > MAX_TITLES:
-        raise Wrong(say("There are more than %(most)s titles.", most=MAX_TITLES))
+        raise CellError(msg("There are more than %(most)s titles.", most=MAX_TITLES))
     if any(len(one.text) > MAX_TEXT for one in found):
-        raise Wrong(say("This is longer than %(most)s characters.", most=MAX_TEXT))
+        raise CellError(msg("This is longer than %(most)s characters.", most=MAX_TEXT))
     return tuple(found)
 
 
@@ -314,8 +326,8 @@ def _other_title(entry: str) -> OtherTitle:
     title, about = _about(entry)
     type_, language = None, ""
     for word in about:
-        if plain(word) in _TITLE_TYPES:
-            type_ = _TITLE_TYPES[plain(word)]
+        if normalize_header(word) in _TITLE_TYPES:
+            type_ = _TITLE_TYPES[normalize_header(word)]
         elif _is_language(word) and not language:
             language = word
         else:
@@ -328,8 +340,8 @@ def territories(given: str) -> tuple[str, ...]:
     try:
         return parse(given)
     except UnknownTerritory as error:
-        raise Wrong(
-            say(
+        raise CellError(
+            msg(
                 "“%(text)s” is no country we know. Write names or codes of countries, or “worldwide”.",
                 text=error.text[:80],
             )
@@ -347,7 +359,7 @@ def identifiers(column: Column, given: str) -> tuple[Identifier, ...]:
             if part and not part.isspace()
         ]
     except BadIdentifier as error:
-        raise Wrong(error.sentence) from error
+        raise CellError(error.sentence) from error
     return distinct(found)
 
 

@@ -93,10 +93,10 @@ _WORDS: Final = tomllib.loads(Path(__file__).with_name("words.toml").read_text(e
 
 def words(table: str) -> Mapping[str, str]:
     """Which value each known word of a table of ``words.toml`` stands for."""
-    return {plain(word): value for value, known in _WORDS[table].items() for word in known.split()}
+    return {normalize_header(word): value for value, known in _WORDS[table].items() for word in known.split()}
 
 
-def plain(text: str) -> str:
+def normalize_header(text: str) -> str:
     """*text* as it is looked up: NFKC, without case, spaces and punctuation (unless it is nothing else)."""
     normal = unicodedata.normalize("NFKC", text).casefold()
     return re.sub(r"[\W_]", "", normal) or normal.strip()
@@ -144,7 +144,7 @@ class ColumnMapping:
 
 
 Remembered = Mapping[str, Column | None]
-"""What somebody has said about columns before, by `plain` name; None: not to be read."""
+"""What somebody has said about columns before, by `normalize_header` name; None: not to be read."""
 
 
 def column_of(name: str) -> Column | None:
@@ -152,7 +152,7 @@ def column_of(name: str) -> Column | None:
     normal = unicodedata.normalize("NFKC", name)
     without_brackets = re.sub(r"[(\[【「〔].*?[)\]】」〕]", "", normal)
     for text in (normal, without_brackets, *re.split(r"[/|\n]", without_brackets)):
-        found = _KNOWN.get(plain(text))
+        found = _KNOWN.get(normalize_header(text))
         if found is not None:
             return found
     return None
@@ -183,8 +183,8 @@ def mapping_of(
     for place, name in enumerate(row):
         column = None
         if 0 < len(name) <= _LONGEST_NAME:
-            if remembered and plain(name) in remembered:
-                column = remembered[plain(name)]
+            if remembered and normalize_header(name) in remembered:
+                column = remembered[normalize_header(name)]
             else:
                 column = column_of(name) or (
                     column_of(f"{above[place]} {name}") if place < len(above) else None

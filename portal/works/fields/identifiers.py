@@ -25,7 +25,7 @@ from stdnum import ean, grid, isan, isbn, ismn, isni, isrc, issn
 from stdnum.exceptions import InvalidChecksum, InvalidLength, ValidationError
 from stdnum.iso7064 import mod_37_36
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.works.fields import identifier_fast_path
 from portal.works.fields.identifier_cleanup import number_in, scheme_of
 
@@ -67,15 +67,15 @@ class Truth(StrEnum):
     no_character = "no_character"
 
     @property
-    def words(self) -> Sentence:
+    def words(self) -> LazyMessage:
         """For people."""
         return _TRUTHS[self]
 
 
 _TRUTHS: Final = {
-    Truth.fits: say("check character fits"),
-    Truth.not_written: say("form only: check character left out"),
-    Truth.no_character: say("form only: no check character"),
+    Truth.fits: msg("check character fits"),
+    Truth.not_written: msg("form only: check character left out"),
+    Truth.no_character: msg("form only: no check character"),
 }
 WITHOUT_CHARACTER: Final = frozenset(
     {Scheme.doi, Scheme.isrc, Scheme.jasrac, Scheme.wikidata, Scheme.ndl, Scheme.jpno, Scheme.madb}
@@ -139,7 +139,7 @@ def _without_check_characters(bare: str) -> str:
 class BadIdentifier(ValueError):  # noqa: N818 - it reads as what happened
     """The text is no number of the scheme; ``sentence`` says what is wrong with it."""
 
-    def __init__(self, sentence: Sentence) -> None:
+    def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
         self.sentence = sentence
 
@@ -176,7 +176,7 @@ def thoroughly(scheme: Scheme, plain: str) -> Identifier:
         raise _bad_form(scheme, plain[:40] + "…")
     if _SHORTENED.fullmatch(plain):
         raise BadIdentifier(
-            say(
+            msg(
                 "A spreadsheet has shortened this number to “%(text)s”. "
                 "Make its column one of texts there, and enter the number again.",
                 text=plain,
@@ -188,7 +188,7 @@ def thoroughly(scheme: Scheme, plain: str) -> Identifier:
         raise _bad_check(scheme, plain) from error
     except InvalidLength as error:
         raise BadIdentifier(
-            say("“%(text)s” has the wrong length for %(scheme)s.", text=plain, scheme=NAMES[scheme])
+            msg("“%(text)s” has the wrong length for %(scheme)s.", text=plain, scheme=NAMES[scheme])
         ) from error
     except (ValidationError, ValueError) as error:
         if isinstance(error, BadIdentifier):
@@ -205,7 +205,7 @@ def recognise(text: str) -> Identifier:
     if scheme := scheme_of(plain):
         return check(scheme, plain)
     raise BadIdentifier(
-        say(
+        msg(
             "“%(text)s” does not say what it is. Write its kind in front, as in “ISBN 978-…”.",
             text=plain[:80],
         )
@@ -221,13 +221,13 @@ def _bare(text: str) -> str:
 
 def _bad_form(scheme: Scheme, text: str) -> BadIdentifier:
     return BadIdentifier(
-        say("“%(text)s” does not have the form of %(scheme)s.", text=text, scheme=NAMES[scheme])
+        msg("“%(text)s” does not have the form of %(scheme)s.", text=text, scheme=NAMES[scheme])
     )
 
 
 def _bad_check(scheme: Scheme, text: str) -> BadIdentifier:
     return BadIdentifier(
-        say(
+        msg(
             "The check character of %(scheme)s “%(text)s” does not fit: "
             "a digit was mistyped or two changed places.",
             text=text,

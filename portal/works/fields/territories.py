@@ -10,7 +10,7 @@ from typing import Final
 from babel.core import Locale, get_global
 
 from portal.core.i18n.dates import locale_of
-from portal.works.fields.columns import plain, words
+from portal.works.fields.columns import normalize_header, words
 
 WORLD: Final = "001"
 """The whole world, by its UN M.49 code, as CLDR names it."""
@@ -47,12 +47,12 @@ def _known() -> dict[str, str]:
     for locale in (Locale("en"), locale_of("en"), locale_of("ja")):  # as exports and pages write them
         for code, name in locale.territories.items():
             if code in codes():
-                found[plain(name)] = found[plain(name.replace("&", "and"))] = code
-                found.setdefault(plain(re.sub(r"\(.*?\)", "", name)), code)
+                found[normalize_header(name)] = found[normalize_header(name.replace("&", "and"))] = code
+                found.setdefault(normalize_header(re.sub(r"\(.*?\)", "", name)), code)
     for alias, meant in get_global("territory_aliases").items():
         if len(alias) == 3 and alias.isalpha() and meant[0] in codes():
-            found.setdefault(plain(alias), meant[0])
-    found |= {plain(code): code for code in codes()}
+            found.setdefault(normalize_header(alias), meant[0])
+    found |= {normalize_header(code): code for code in codes()}
     return found | dict(words("territories"))
 
 
@@ -70,11 +70,11 @@ def normal(found: Iterable[str]) -> tuple[str, ...]:
 
 def _codes_in(part: str) -> set[str]:
     """One name, or several parted by what may also stand in a name (・, &, blanks)."""
-    whole = _known().get(plain(part))
+    whole = _known().get(normalize_header(part))
     if whole is not None:
         return {whole}
     pieces = [piece for piece in _FINER.split(part) if piece.strip()]
-    found = {piece: _known().get(plain(piece)) for piece in pieces}
+    found = {piece: _known().get(normalize_header(piece)) for piece in pieces}
     if len(pieces) < 2 or None in found.values():
         raise UnknownTerritory(part.strip())
     return {code for code in found.values() if code is not None}

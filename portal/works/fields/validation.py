@@ -10,20 +10,20 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from itertools import chain, compress
 from typing import Any, Final, TypeVar, overload
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.text.font_fallback import unprintable
 from portal.works.fields import cell_parsers as rules
-from portal.works.fields.cell_parsers import Wrong
+from portal.works.fields.cell_parsers import CellError
 from portal.works.fields.columns import Column
 from portal.works.fields.identifiers import Identifier, Scheme
 from portal.works.fields.work import FIELDS, Kind, WorkRow
 
 Value = TypeVar("Value", bound=Hashable)
-Report = Callable[[int, Column, Sentence], None]
+Report = Callable[[int, Column, LazyMessage], None]
 """Told each thing that is wrong: the place of the row from 0, the column, the sentence."""
 
 
-class Works(Sequence[WorkRow]):
+class WorkColumns(Sequence[WorkRow]):
     """Many works, kept a field at a time: a hundred thousand are two dozen lists and no objects.
 
     ``fields`` has a sequence for each of `portal.works.fields.work.FIELDS`, all of one length.
@@ -35,15 +35,15 @@ class Works(Sequence[WorkRow]):
         self.fields = {name: fields[name] for name in FIELDS}
 
     @classmethod
-    def of(cls, rows: Iterable[WorkRow]) -> Works:
+    def of(cls, rows: Iterable[WorkRow]) -> WorkColumns:
         """The same works from their rows."""
-        if isinstance(rows, Works):
+        if isinstance(rows, WorkColumns):
             return rows
         given = list(rows)
         return cls({name: [getattr(row, name) for row in given] for name in FIELDS})
 
     @classmethod
-    def joined(cls, some: Sequence[Works]) -> Works:
+    def joined(cls, some: Sequence[WorkColumns]) -> WorkColumns:
         """The works of all of them, one after the other."""
         if len(some) == 1:
             return some[0]
@@ -55,23 +55,23 @@ class Works(Sequence[WorkRow]):
     @overload
     def __getitem__(self, place: int) -> WorkRow: ...
     @overload
-    def __getitem__(self, place: slice) -> Works: ...
-    def __getitem__(self, place: int | slice) -> WorkRow | Works:
+    def __getitem__(self, place: slice) -> WorkColumns: ...
+    def __getitem__(self, place: int | slice) -> WorkRow | WorkColumns:
         if isinstance(place, slice):
-            return Works({name: column[place] for name, column in self.fields.items()})
+            return WorkColumns({name: column[place] for name, column in self.fields.items()})
         return WorkRow(*(column[place] for column in self.fields.values()))
 
     def __iter__(self) -> Iterator[WorkRow]:
         return (WorkRow(*values) for values in zip(*self.fields.values(), strict=True))
 
-    def only(self, chosen: Sequence[bool]) -> Works:
+    def only(self, chosen: Sequence[bool]) -> WorkColumns:
         """The works at whose place *chosen* is true."""
-        return Works({name: list(compress(column, chosen)) for name, column in self.fields.items()})
+        return WorkColumns({name: list(compress(column, chosen)) for name, column in self.fields.items()})
 
 
 def works_from(
     cells: Mapping[Column, Sequence[str]], lines: Sequence[int], report: Report
-) -> tuple[Works, list[bool]]:
+) -> tuple[WorkColumns, list[bool]]:
     """The works of a table, and which of them are right; *report* hears what is wrong with the others.
 
     *cells* has the texts of each column that is there, all as long as *lines*. A wrong cell leaves its
@@ -79,7 +79,7 @@ def works_from(
     """
     right = [True] * len(lines)
 
-    def tell(place: int, column: Column, sentence: Sentence) -> None:
+    def tell(place: int, column: Column, sentence: LazyMessage) -> None:
         right[place] = False
         report(place, column, sentence)
 
@@ -97,8 +97,8 @@ def works_from(
     if "" in titles:
         for place, title in enumerate(titles):
             if not title and right[place]:
-                tell(place, Column.title_main, say("The title is missing."))
-    works = Works(
+                tell(place, Column.title_main, msg("The title is missing."))
+    works = WorkColumns(
         {
             "title": titles,
             "title_ja": title_ja,
@@ -131,7 +131,7 @@ def works_from(
 
 
 def row_from_cells(
-    cells: Mapping[Column, str], report: Callable[[Column, Sentence], None], *, line: int = 0
+    cells: Mapping[Column, str], report: Callable[[Column, LazyMessage], None], *, line: int = 0
 ) -> WorkRow | None:
     """One work from the texts of its cells; None where something is wrong, which *report* is then told."""
     given = {column: (cell,) for column, cell in cells.items()}
@@ -147,11 +147,11 @@ def _each(
 ) -> list[Value]:
     """What *rule* makes of each text; it is asked once for each that is different."""
     values: dict[str, Value] = {}
-    wrong: dict[str, Sentence] = {}
+    wrong: dict[str, LazyMessage] = {}
     for text in dict.fromkeys(texts):
         try:
             values[text] = rule(text)
-        except Wrong as error:
+        except CellError as error:
             values[text], wrong[text] = empty, error.sentence
     if wrong:
         for place, text in enumerate(texts):
@@ -200,12 +200,12 @@ def _identifiers(
 # --- fields that say something together -----------------------------------------------------------
 
 
-def _check_together(works: Works, tell: Report) -> None:
+def _check_together(works: WorkColumns, tell: Report) -> None:
     since, until = works.fields["since"], works.fields["until"]
     if any(until):
         for place, (first, last) in enumerate(zip(since, until, strict=True)):
             if first and last and last < first[: len(last)]:
-                tell(place, Column.until, say("The rights end before they begin."))
+                tell(place, Column.until, msg("The rights end before they begin."))
     shares = works.fields["share"]
     if any(shares):
         for place, (own, others) in enumerate(zip(shares, works.fields["co_owners"], strict=True)):
@@ -213,11 +213,11 @@ def _check_together(works: Works, tell: Report) -> None:
                 tell(
                     place,
                     Column.share,
-                    say("Your share and those of the co-owners add up to more than 100 %."),
+                    msg("Your share and those of the co-owners add up to more than 100 %."),
                 )
 
 
-def with_consent(works: Works, default: Any) -> Works:
+def with_consent(works: WorkColumns, default: Any) -> WorkColumns:
     """The works with *default* where they do not say where they may be listed."""
     consents = [default if one is None else one for one in works.fields["consent"]]
-    return Works({**works.fields, "consent": consents})
+    return WorkColumns({**works.fields, "consent": consents})

@@ -9,7 +9,7 @@ from enum import StrEnum
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.works.fields.identifiers import Identifier, Scheme
 
 
@@ -72,49 +72,49 @@ class TitleType(StrEnum):
     search = "search"
 
 
-KIND_WORDS: Final[Mapping[Kind, Sentence]] = {
-    Kind.tv: say("Television"),
-    Kind.film: say("Film"),
-    Kind.ova: say("Video release"),
-    Kind.ona: say("Web series"),
-    Kind.special: say("Special"),
-    Kind.series: say("Series"),
-    Kind.game: say("Game"),
-    Kind.manga: say("Manga"),
-    Kind.novel: say("Novel"),
-    Kind.book: say("Book"),
-    Kind.music: say("Music"),
-    Kind.recording: say("Recording"),
-    Kind.character: say("Character"),
-    Kind.illustration: say("Illustration"),
-    Kind.photograph: say("Photograph"),
-    Kind.other: say("Other"),
+KIND_WORDS: Final[Mapping[Kind, LazyMessage]] = {
+    Kind.tv: msg("Television"),
+    Kind.film: msg("Film"),
+    Kind.ova: msg("Video release"),
+    Kind.ona: msg("Web series"),
+    Kind.special: msg("Special"),
+    Kind.series: msg("Series"),
+    Kind.game: msg("Game"),
+    Kind.manga: msg("Manga"),
+    Kind.novel: msg("Novel"),
+    Kind.book: msg("Book"),
+    Kind.music: msg("Music"),
+    Kind.recording: msg("Recording"),
+    Kind.character: msg("Character"),
+    Kind.illustration: msg("Illustration"),
+    Kind.photograph: msg("Photograph"),
+    Kind.other: msg("Other"),
 }
-LISTING_WORDS: Final[Mapping[Listing, Sentence]] = {
-    Listing.public: say("Publicly"),
-    Listing.addressee: say("To the addressee only"),
-    Listing.withheld: say("Not at all"),
+LISTING_WORDS: Final[Mapping[Listing, LazyMessage]] = {
+    Listing.public: msg("Publicly"),
+    Listing.addressee: msg("To the addressee only"),
+    Listing.withheld: msg("Not at all"),
 }
-ROLE_WORDS: Final[Mapping[Role, Sentence]] = {
-    Role.owner: say("Owner of the copyright"),
-    Role.author: say("Author"),
-    Role.licensee: say("Exclusive licensee"),
-    Role.committee: say("Member of the production committee"),
-    Role.agent: say("Agent of the owner"),
+ROLE_WORDS: Final[Mapping[Role, LazyMessage]] = {
+    Role.owner: msg("Owner of the copyright"),
+    Role.author: msg("Author"),
+    Role.licensee: msg("Exclusive licensee"),
+    Role.committee: msg("Member of the production committee"),
+    Role.agent: msg("Agent of the owner"),
 }
-RIGHT_WORDS: Final[Mapping[Right, Sentence]] = {
-    Right.reproduction: say("Reproduction"),
-    Right.transmission: say("Public transmission"),
-    Right.adaptation: say("Adaptation"),
-    Right.merchandising: say("Merchandising"),
-    Right.neighbouring: say("Neighbouring rights"),
+RIGHT_WORDS: Final[Mapping[Right, LazyMessage]] = {
+    Right.reproduction: msg("Reproduction"),
+    Right.transmission: msg("Public transmission"),
+    Right.adaptation: msg("Adaptation"),
+    Right.merchandising: msg("Merchandising"),
+    Right.neighbouring: msg("Neighbouring rights"),
 }
-TITLE_WORDS: Final[Mapping[TitleType, Sentence]] = {
-    TitleType.formal: say("full title"),
-    TitleType.short: say("short title"),
-    TitleType.former: say("former title"),
-    TitleType.translated: say("translation"),
-    TitleType.search: say("to be found by"),
+TITLE_WORDS: Final[Mapping[TitleType, LazyMessage]] = {
+    TitleType.formal: msg("full title"),
+    TitleType.short: msg("short title"),
+    TitleType.former: msg("former title"),
+    TitleType.translated: msg("translation"),
+    TitleType.search: msg("to be found by"),
 }
 
 
@@ -240,9 +240,17 @@ class WorkRow:
 
 FIELDS: Final = tuple(field.name for field in fields(WorkRow))
 DETAILS: Final = (
-    "notice", "origin", "other_titles", "reservation", "reserved", "rights", "role", "share", "since",
+    "notice",
+    "origin",
+    "other_titles",
+    "reservation",
+    "reserved",
+    "rights",
+    "role",
+    "share",
+    "since",
     "until",
-)  # fmt: skip
+)
 """The fields that few works have; they are kept together."""
 
 

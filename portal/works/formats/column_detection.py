@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from portal.works.fields import cell_parsers as rules
-from portal.works.fields.cell_parsers import Wrong
+from portal.works.fields.cell_parsers import CellError
 from portal.works.fields.columns import TITLES, Column, ColumnMapping
 from portal.works.fields.identifiers import Scheme
 
@@ -24,9 +24,16 @@ ENOUGH: Final = 0.9
 _KANA = re.compile(r"[ァ-ヺー・ぁ-ゖ゛゜ｦ-ﾟ\s0-9０-９]*[ァ-ヺぁ-ゖｦ-ﾟ][ァ-ヺー・ぁ-ゖ゛゜ｦ-ﾟ\s0-9０-９!！?？]*")
 _FULL_DATE = re.compile(r".*[0-9]{4}.*[-/.年].*[0-9]{1,2}.*")
 _CHECKED: Final = (
-    Column.isbn, Column.issn, Column.ismn, Column.isan, Column.eidr, Column.iswc, Column.grid, Column.isni,
+    Column.isbn,
+    Column.issn,
+    Column.ismn,
+    Column.isan,
+    Column.eidr,
+    Column.iswc,
+    Column.grid,
+    Column.isni,
     Column.gtin,
-)  # fmt: skip
+)
 """Schemes whose check character tells their numbers from others; ISBN before GTIN, which is every EAN."""
 
 
@@ -113,5 +120,5 @@ def _is_kana(text: str) -> bool:
 def _fits(rule: Callable[[str], Any], text: str) -> Any:
     try:
         return rule(text)
-    except Wrong:
+    except CellError:
         return None

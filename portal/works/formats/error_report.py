@@ -8,11 +8,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from portal.core.i18n.messages import say
-from portal.lib.spreadsheets.reader import Grid, How, open_table
+from portal.core.i18n.messages import msg
+from portal.lib.spreadsheets.reader import Grid, ReadOptions, open_table
 from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem, harmless
 
-HEADING: Final = say("To mend")
+HEADING: Final = msg("To mend")
 
 
 @dataclass(frozen=True)
@@ -28,7 +28,9 @@ class Remarked:
         return f"{given.rpartition('.')[0] or given}.{self.suffix}"
 
 
-def write(data: bytes, how: How, head: int, problems: Sequence[RowProblem], language: str) -> Remarked:
+def write(
+    data: bytes, how: ReadOptions, head: int, problems: Sequence[RowProblem], language: str
+) -> Remarked:
     """The table of *data*, read as *how* says, its remarks first in each row, in *language*.
 
     *head* is the row of column names (-1: none). A workbook stays one; text keeps its separator and becomes

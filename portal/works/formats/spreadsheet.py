@@ -16,10 +16,10 @@ from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any, Final
 
-from portal.core.errors import Problem
+from portal.core.errors import FieldError
 from portal.core.gc_pause import no_search_for_cycles
-from portal.core.i18n.messages import Sentence, say
-from portal.lib.spreadsheets.reader import MAX_BYTES, Grid, How, ReadError, open_table
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.spreadsheets.reader import MAX_BYTES, Grid, ReadError, ReadOptions, open_table
 from portal.lib.spreadsheets.writer import workbook
 from portal.works.fields.columns import (
     HEADINGS,
@@ -29,19 +29,38 @@ from portal.works.fields.columns import (
     Remembered,
     find_mapping,
     mapping_of,
-    plain,
+    normalize_header,
 )
 from portal.works.fields.identifiers import NAMES, Scheme
 from portal.works.fields.territories import written
-from portal.works.fields.validation import Works, works_from
+from portal.works.fields.validation import WorkColumns, works_from
 from portal.works.fields.work import WorkRow, in_cell, percent
 from portal.works.formats import column_detection
 
 __all__ = [
-    "MAX_BYTES", "MAX_ROWS", "SMALL_ROWS", "Column", "ColumnMapping", "How", "ReadError", "ReadResult",
-    "RowProblem", "Told", "Unread", "Wanted", "counted", "csv_file", "harmless", "is_small", "read", "silent",
-    "template_csv", "wanted_from", "write_csv", "write_xlsx",
-]  # fmt: skip
+    "MAX_BYTES",
+    "MAX_ROWS",
+    "SMALL_ROWS",
+    "Column",
+    "ColumnMapping",
+    "ReadError",
+    "ReadOptions",
+    "ReadResult",
+    "RowProblem",
+    "Told",
+    "Unread",
+    "Wanted",
+    "counted",
+    "csv_file",
+    "harmless",
+    "is_small",
+    "read",
+    "silent",
+    "template_csv",
+    "wanted_from",
+    "write_csv",
+    "write_xlsx",
+]
 
 MAX_ROWS: Final = 100_000
 SMALL_ROWS: Final = 2_000
@@ -52,7 +71,7 @@ MAX_UNREAD: Final = 2_000
 """So many rows can wait to be mended by hand; who has more mends the file."""
 
 
-NO_TITLES: Final = say(
+NO_TITLES: Final = msg(
     "No column says that it holds titles. Call one “%(ja)s” or “%(en)s”; the template has the others.",
     ja=HEADINGS[Column.title_main][1],
     en=HEADINGS[Column.title_main][0],
@@ -69,12 +88,12 @@ class RowProblem:
 
     line: int
     column: str
-    sentence: Sentence
+    sentence: LazyMessage
     holds: Column | None = None
 
-    def as_problem(self) -> Problem:
+    def as_problem(self) -> FieldError:
         """The problem as the whole portal reports them (in English where it is no page)."""
-        return Problem(f"line {self.line}, column {self.column}", self.sentence)
+        return FieldError(f"line {self.line}, column {self.column}", self.sentence)
 
 
 @dataclass(frozen=True)
@@ -93,7 +112,7 @@ class Wanted:
     ``columns`` what the columns hold, by position, ``remembered`` what was said of other files.
     """
 
-    how: How = field(default_factory=How)
+    how: ReadOptions = field(default_factory=ReadOptions)
     head: int | None = None
     columns: Mapping[int, Column | None] | None = None
     remembered: Remembered = field(default_factory=dict)
@@ -115,7 +134,7 @@ def wanted_from(value: Mapping[str, Any], remembered: Remembered) -> Wanted:
     columns = value["columns"]
     if columns is not None:
         columns = {place: Column(column) if column else None for place, column in columns}
-    return Wanted(How(*value["how"]), value["head"], columns, remembered)
+    return Wanted(ReadOptions(*value["how"]), value["head"], columns, remembered)
 
 
 @dataclass(frozen=True)
@@ -127,12 +146,12 @@ class ReadResult:
     ``mapping`` has no column of titles nothing is read: somebody has to say which it is.
     """
 
-    rows: Works
+    rows: WorkColumns
     problems: tuple[RowProblem, ...]
     unread: tuple[Unread, ...]
     mapping: ColumnMapping
     left_out: int
-    how: How
+    how: ReadOptions
     sheets: tuple[str, ...]
     top: tuple[tuple[str, ...], ...]
 
@@ -188,20 +207,26 @@ def read(data: bytes, told: Told = silent, wanted: Wanted | None = None) -> Read
     total = len(table.grid.lines) - first
     if total > MAX_ROWS:
         raise ReadError(
-            say("The file has more than %(most)s rows. Divide it.", most=MAX_ROWS), line=MAX_ROWS + 1
+            msg("The file has more than %(most)s rows. Divide it.", most=MAX_ROWS), line=MAX_ROWS + 1
         )
     if total <= 0:
         last = table.grid.lines[mapping.row] if mapping.row >= 0 else 0
-        raise ReadError(say("There is no row below the column names."), line=last + 1, column=1)
+        raise ReadError(msg("There is no row below the column names."), line=last + 1, column=1)
     found = _Found()
     for start in range(first, first + total, BLOCK) if mapping.has_title else ():
         told(start - first, total)
         _check(table.grid, mapping, slice(start, min(start + BLOCK, first + total)), found)
     told(total, total)
     return ReadResult(
-        Works.joined(found.works), tuple(found.problems), tuple(found.unread), mapping, found.left_out,
-        table.how, table.sheets, table.grid.rows(0, TOP),
-    )  # fmt: skip
+        WorkColumns.joined(found.works),
+        tuple(found.problems),
+        tuple(found.unread),
+        mapping,
+        found.left_out,
+        table.how,
+        table.sheets,
+        table.grid.rows(0, TOP),
+    )
 
 
 def _mapping(grid: Grid, wanted: Wanted) -> ColumnMapping:
@@ -220,13 +245,15 @@ def _mapping(grid: Grid, wanted: Wanted) -> ColumnMapping:
         columns = tuple(wanted.columns.get(place) for place in range(len(found.names)))
         return ColumnMapping(found.row, found.names, columns)
     refused = {name for name, column in wanted.remembered.items() if column is None}
-    apart = frozenset(place for place, name in enumerate(found.names) if name and plain(name) in refused)
+    apart = frozenset(
+        place for place, name in enumerate(found.names) if name and normalize_header(name) in refused
+    )
     return column_detection.by_values(found, grid.columns, apart)
 
 
 @dataclass
 class _Found:
-    works: list[Works] = field(default_factory=list)
+    works: list[WorkColumns] = field(default_factory=list)
     problems: list[RowProblem] = field(default_factory=list)
     unread: list[Unread] = field(default_factory=list)
     left_out: int = 0
@@ -243,7 +270,7 @@ def _check(grid: Grid, mapping: ColumnMapping, rows: slice, found: _Found) -> No
     names = dict(reversed([(column, name) for name, column in mapping.taken]))
     wrong: dict[int, list[RowProblem]] = {}
 
-    def report(place: int, column: Column, sentence: Sentence) -> None:
+    def report(place: int, column: Column, sentence: LazyMessage) -> None:
         name = names.get(column) or HEADINGS[column][0]
         wrong.setdefault(place, []).append(RowProblem(lines[place], name, sentence, column))
 
@@ -269,7 +296,7 @@ def _check(grid: Grid, mapping: ColumnMapping, rows: slice, found: _Found) -> No
     found.works.append(works)
 
 
-_SURPLUS: Final = say(
+_SURPLUS: Final = msg(
     "This row has more cells than there are columns. A cell with a separator in it needs "
     'quotation marks (") around it.'
 )

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import quote, urlsplit
 
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 
 RULES: Final = ".well-known/tdmrep.json"
 """Where on a server the rules are looked for; the report fixes it."""
@@ -139,24 +139,24 @@ def _readme(found: Sequence[Site], language: str) -> str:
 
 
 _EXPLAINED: Final = (
-    say(
+    msg(
         "These files tell programs that text and data mining of your works is reserved (TDM Reservation "
         "Protocol of a W3C Community Group)."
     ),
-    say(
+    msg(
         "There is a folder for each web server. Put what is in it at the top of that server, so that the "
         "files are found at these addresses:"
     ),
-    say(
+    msg(
         "Do this only on servers that your company runs. If another company runs one, send it the folder and "
         "ask. If there is a tdmrep.json already, add these rules to it."
     ),
-    say(
+    msg(
         "An address that ends in / stands for everything beneath it, any other for that page alone. Look "
         "through the rules before you publish them."
     ),
-    say("Your computer may hide folders whose name begins with a dot. They must be copied all the same."),
-    say(
+    msg("Your computer may hide folders whose name begins with a dot. They must be copied all the same."),
+    msg(
         "What the files do not do: they stop no program, and they say nothing about copies of your works "
         "elsewhere. Whether they are enough is for your lawyers to say."
     ),

@@ -10,13 +10,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence
+from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.works.dto import NumberedRow
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
 from portal.works.lists import undo
 from portal.works.lists.service import count_rows, draft, find_list, open_list, require_own, touch
@@ -39,7 +39,7 @@ class Double:
     first: NumberedRow
     second: NumberedRow
     score: int
-    why: Sentence
+    why: LazyMessage
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ class Found:
     pairs: list[list[int]]
 
 
-def doubles(session: Session, act: Act, *, campaign_id: str, member_id: str) -> DoublesView:
+def doubles(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> DoublesView:
     """The works of the member's own draft that may stand there twice, but for those it said are two."""
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
@@ -89,7 +89,7 @@ def is_long(session: Session, row: WorksList) -> bool:
     return count_rows(session, row.id) > SMALL
 
 
-def _looked_through(numbers: Sequence[int], works: Works) -> Iterator[Double]:
+def _looked_through(numbers: Sequence[int], works: WorkColumns) -> Iterator[Double]:
     for first, second, score, why in fuzzy.doubles(works):
         yield Double(
             NumberedRow(numbers[first], works[first]), NumberedRow(numbers[second], works[second]), score, why
@@ -116,7 +116,7 @@ def pair_digest(one: WorkRow, other: WorkRow) -> str:
     return digest_of(sorted(named, key=repr))
 
 
-def look_through(session: Session, act: Act, *, campaign_id: str, member_id: str) -> Found:
+def look_through(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Found:
     """What `doubles` is to show of a long list, for `keep_found`. It can take many seconds."""
     require_own(session, act, Permission.works_edit, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
@@ -143,19 +143,19 @@ def _two(session: Session, member_id: str) -> frozenset[str]:
 
 
 def merge_rows(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, first: int, second: int, shown: int
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, first: int, second: int, shown: int
 ) -> None:
     """Two rows of the list are one work: the first stays, with what only the second said; the second goes.
 
     *shown* as in `portal.works.lists.service.save_row`. Raises `NotFound` where either row is not there.
     """
-    require(act, Permission.works_edit, member_id=member_id)
+    require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
     one, other = _both(session, row, first, second)
     here = Work.number.in_([first, second])
     undo.remember(session, act, row, taken=here, added_from=None)
     session.execute(sa.delete(Work).where(Work.list_id == row.id, here))
-    put(session, Work.__table__, {"list_id": row.id}, Works.of((united(one, other),)), first=first)
+    put(session, Work.__table__, {"list_id": row.id}, WorkColumns.of((united(one, other),)), first=first)
     touch(row, act)
     log.append(
         session, act, "works:row:merged", row.id, {"row": first, "gone": second, "version": row.version}
@@ -164,7 +164,7 @@ def merge_rows(
 
 def keep_apart(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -177,7 +177,7 @@ def keep_apart(
 
     The list stays as it is. Other parameters and errors as for `merge_rows`.
     """
-    require(act, Permission.works_edit, member_id=member_id)
+    require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
     pair = pair_digest(*_both(session, row, first, second))
     if apart:

@@ -10,13 +10,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.core.actor import Act, require
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.works.fields import cell_parsers, readings
 from portal.works.fields.columns import Column
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.lists import service as lists
 from portal.works.lists import undo
 from portal.works.models import Work
@@ -43,7 +43,7 @@ class UnreadPage:
 
 
 def without_reading(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, after: int = 0
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, after: int = 0
 ) -> UnreadPage:
     """The next works of the member's own draft, behind number *after*, whose reading is missing."""
     lists.require_own(session, act, Permission.works_edit, campaign_id, member_id)
@@ -68,7 +68,7 @@ def _unread(number: int, title: str, title_ja: str) -> Unread:
 
 def give_readings(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -80,7 +80,7 @@ def give_readings(
     Only where there is none: what somebody typed stays. Empty texts are left out. *shown* and errors as for
     `lists.save_row`; a problem's place is the work's number. One `lists.undo_last` takes all of them back.
     """
-    require(act, Permission.works_edit, member_id=member_id)
+    require_permission(act, Permission.works_edit, member_id=member_id)
     texts = _checked(given)
     row = lists.open_list(session, act, campaign_id, member_id, shown=shown)
     chosen = sa.and_(Work.list_id == row.id, Work.number.in_(texts), Work.reading == "")
@@ -88,7 +88,7 @@ def give_readings(
     if not works:
         return 0
     numbers = [work.number for work in works]
-    changed = Works.of(replace(row_of(work), reading=texts[work.number]) for work in works)
+    changed = WorkColumns.of(replace(row_of(work), reading=texts[work.number]) for work in works)
     undo.remember(session, act, row, taken=Work.number.in_(numbers), added_from=None)
     session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
     put(session, Work.__table__, {"list_id": row.id}, changed, more={"number": numbers})
@@ -99,14 +99,14 @@ def give_readings(
 
 def _checked(given: Mapping[int, str]) -> dict[int, str]:
     texts: dict[int, str] = {}
-    problems: list[Problem] = []
+    problems: list[FieldError] = []
     for number, text in given.items():
         try:
             texts[number] = cell_parsers.text(Column.reading, text)
-        except cell_parsers.Wrong as error:
-            problems.append(Problem(str(number), error.sentence))
+        except cell_parsers.CellError as error:
+            problems.append(FieldError(str(number), error.sentence))
     if not problems and not any(texts.values()):
-        problems.append(Problem("", say("Give at least one reading.")))
+        problems.append(FieldError("", msg("Give at least one reading.")))
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     return {number: text for number, text in texts.items() if text}

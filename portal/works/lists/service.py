@@ -12,21 +12,22 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, require
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.works import remarks
 from portal.works.dto import ListView, NumberedRow, RowsPage, SubmissionView, UploadView
 from portal.works.fields.columns import Column
-from portal.works.fields.validation import Works, row_from_cells
+from portal.works.fields.validation import WorkColumns, row_from_cells
 from portal.works.fields.work import Listing, WorkRow
 from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import undo
 from portal.works.models import (
     LIST_MOVES,
+    InvalidRow,
     ListState,
     Submission,
     SubmittedText,
@@ -34,7 +35,6 @@ from portal.works.models import (
     Upload,
     Work,
     WorksList,
-    WorkToMend,
 )
 from portal.works.repository import put, raw, row_of, works_of
 
@@ -46,13 +46,13 @@ DEFAULT_CONSENT: Final = Listing.addressee
 # --- the list -------------------------------------------------------------------------------------
 
 
-def works_list(session: Session, act: Act, *, campaign_id: str, member_id: str) -> ListView:
+def works_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> ListView:
     """A member's list, for that member and for staff; `NotFound` for everybody else."""
     _require_reader(session, act, campaign_id, member_id)
     return _list_view(session, campaign_id, member_id, for_staff=act.is_staff)
 
 
-@db.once
+@db.cached_query
 def _list_view(session: Session, campaign_id: str, member_id: str, *, for_staff: bool) -> ListView:
     row = find_list(session, campaign_id, member_id)
     submission = latest_submission(session, campaign_id, member_id)
@@ -92,7 +92,7 @@ def _list_view(session: Session, campaign_id: str, member_id: str, *, for_staff:
 
 def rows(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -111,12 +111,19 @@ def rows(
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     chosen = None if only is None else tuple(only)
     return _rows(
-        session, campaign_id, member_id, search=search, kind=kind, sort=sort, descending=descending,
-        page=page, only=chosen,
-    )  # fmt: skip
+        session,
+        campaign_id,
+        member_id,
+        search=search,
+        kind=kind,
+        sort=sort,
+        descending=descending,
+        page=page,
+        only=chosen,
+    )
 
 
-@db.once
+@db.cached_query
 def _rows(
     session: Session,
     campaign_id: str,
@@ -165,7 +172,7 @@ def in_order(numbers: Sequence[int], works: Iterable[Any]) -> tuple[NumberedRow,
     return tuple(NumberedRow(number, rows[number]) for number in numbers if number in rows)
 
 
-def get_row(session: Session, act: Act, *, campaign_id: str, member_id: str, number: int) -> NumberedRow:
+def get_row(session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int) -> NumberedRow:
     """One row of the member's own draft. Raises `NotFound`."""
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
@@ -175,14 +182,14 @@ def get_row(session: Session, act: Act, *, campaign_id: str, member_id: str, num
     return NumberedRow(number, row_of(work))
 
 
-def all_rows(session: Session, act: Act, *, campaign_id: str, member_id: str) -> Works:
+def all_rows(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorkColumns:
     """Every row of the member's own draft, in order (for exports)."""
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
-    return Works.of(()) if row is None else draft(session, row.id)[1]
+    return WorkColumns.of(()) if row is None else draft(session, row.id)[1]
 
 
-def draft(session: Session, list_id: str) -> tuple[Sequence[int], Works]:
+def draft(session: Session, list_id: str) -> tuple[Sequence[int], WorkColumns]:
     """The works of a list in order, and their numbers (for this room)."""
     query = sa.select(Work.number, *raw(Work)).where(Work.list_id == list_id).order_by(Work.number)
     rows = session.execute(query).all()
@@ -194,7 +201,7 @@ def draft(session: Session, list_id: str) -> tuple[Sequence[int], Works]:
 
 def replace_rows(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -202,9 +209,9 @@ def replace_rows(
     add: bool = False,
 ) -> int:
     """Put *rows* into the list, instead of its rows or (*add*) after them. How many the list has then."""
-    require(act, Permission.works_upload, member_id=member_id)
+    require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id)
-    given = Works.of(rows)
+    given = WorkColumns.of(rows)
     first = last_number(session, row.id) + 1 if add else 1
     require_room(session, row, len(given), add=add)
     undo.remember(session, act, row, taken=sa.false() if add else sa.true(), added_from=first)
@@ -222,7 +229,7 @@ def replace_rows(
 def require_room(session: Session, row: WorksList, number: int, *, add: bool = True) -> None:
     """Raise `Conflict` unless so many rows fit into the list, besides (*add*) those that are there."""
     if (count_rows(session, row.id) if add else 0) + number > MAX_ROWS:
-        raise Conflict(say("A list can have %(most)s rows at most.", most=MAX_ROWS))
+        raise Conflict(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
 
 
 # --- single rows ----------------------------------------------------------------------------------
@@ -230,7 +237,7 @@ def require_room(session: Session, row: WorksList, number: int, *, add: bool = T
 
 def save_row(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -242,14 +249,14 @@ def save_row(
     """Change row *number*, or add one (None); its number. *cells* are texts as in a file.
 
     *mends* is the row of those that wait to be mended which is thereby mended. *shown* is the list's version
-    on the screen. Raises `Invalid` with a problem for each bad cell, and `Stale` where the list changed
+    on the screen. Raises `ValidationError` with a problem for each bad cell, and `StaleDataError` where the list changed
     meanwhile.
     """
-    require(act, Permission.works_edit, member_id=member_id)
-    problems: list[Problem] = []
-    given = row_from_cells(cells, lambda column, why: problems.append(Problem(column.value, why)))
+    require_permission(act, Permission.works_edit, member_id=member_id)
+    problems: list[FieldError] = []
+    given = row_from_cells(cells, lambda column, why: problems.append(FieldError(column.value, why)))
     if given is None:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
     if number is None:
         number = last_number(session, row.id) + 1
@@ -264,17 +271,17 @@ def save_row(
     if mends is not None:
         session.delete(to_mend(session, row, mends))
     session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number == number))
-    put(session, Work.__table__, {"list_id": row.id}, Works.of((given,)), first=number)
+    put(session, Work.__table__, {"list_id": row.id}, WorkColumns.of((given,)), first=number)
     touch(row, act)
     log.append(session, act, "works:row:saved", row.id, {"row": number, "version": row.version})
     return number
 
 
 def delete_row(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, number: int, shown: int
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int, shown: int
 ) -> None:
     """Take a row out of the list; the others keep their numbers. *shown* as in `save_row`."""
-    require(act, Permission.works_edit, member_id=member_id)
+    require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
     work = session.get(Work, (row.id, number))
     if work is None:
@@ -285,15 +292,15 @@ def delete_row(
     log.append(session, act, "works:row:deleted", row.id, {"row": number, "version": row.version})
 
 
-def undo_last(session: Session, act: Act, *, campaign_id: str, member_id: str, shown: int) -> None:
+def undo_last(session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: int) -> None:
     """Make the draft what it was before its last change. *shown* as in `save_row`.
 
-    Raises `Stale` where the list changed since, or that change was long ago.
+    Raises `StaleDataError` where the list changed since, or that change was long ago.
     """
-    require(act, Permission.works_edit, member_id=member_id)
+    require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
     if not undo.is_possible(session, row):
-        raise Stale(say("The last change cannot be undone any more."))
+        raise StaleDataError(msg("The last change cannot be undone any more."))
     undo.restore(session, row)
     touch(row, act)
     log.append(session, act, "works:list:undone", row.id, {"version": row.version})
@@ -371,67 +378,81 @@ def last_number(session: Session, list_id: str) -> int:
 
 def count_to_mend(session: Session, list_id: str) -> int:
     """How many rows wait to be mended."""
-    waiting = sa.select(sa.func.count()).select_from(WorkToMend).where(WorkToMend.list_id == list_id)
+    waiting = sa.select(sa.func.count()).select_from(InvalidRow).where(InvalidRow.list_id == list_id)
     return session.scalar(waiting) or 0
 
 
-def to_mend(session: Session, row: WorksList, number: int) -> WorkToMend:
+def to_mend(session: Session, row: WorksList, number: int) -> InvalidRow:
     """A row that waits to be mended. Raises `NotFound`."""
-    found = session.get(WorkToMend, (row.id, number))
+    found = session.get(InvalidRow, (row.id, number))
     if found is None:
         raise NotFound
     return found
 
 
-def _require_reader(session: Session, act: Act, campaign_id: str, member_id: str) -> None:
-    require(act, Permission.works_read, member_id=member_id)
+def _require_reader(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
+    require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
 
 
-def require_own(session: Session, act: Act, permission: Permission, campaign_id: str, member_id: str) -> None:
+def require_own(
+    session: Session, act: Actor, permission: Permission, campaign_id: str, member_id: str
+) -> None:
     """Drafts are their member's own: staff see what is submitted, and the system acts for the member."""
-    require(act, permission, member_id=member_id)
+    require_permission(act, permission, member_id=member_id)
     if act.member_id is None and act.person_id is not None:
         raise NotFound
     campaigns.participation(session, campaign_id, member_id)
 
 
 def open_list(
-    session: Session, act: Act, campaign_id: str, member_id: str, *, shown: int | None = None
+    session: Session, act: Actor, campaign_id: str, member_id: str, *, shown: int | None = None
 ) -> WorksList:
     """The list, locked and open for changes; made if there is none yet; from returned back to draft."""
     campaigns.require_joined(session, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is None:
         row = WorksList(
-            id=new_id(), campaign_id=campaign_id, member_id=member_id, state=ListState.draft, version=0,
-            consent=DEFAULT_CONSENT, reason=None, changed_at=act.at,
-        )  # fmt: skip
+            id=new_id(),
+            campaign_id=campaign_id,
+            member_id=member_id,
+            state=ListState.draft,
+            version=0,
+            consent=DEFAULT_CONSENT,
+            reason=None,
+            changed_at=act.at,
+        )
         session.add(row)
         session.flush()
     row = db.lock(session, WorksList, row.id)
     if shown is not None and row.version != shown:
-        raise Stale(say("The list was changed meanwhile. Look at it again before you change it."))
+        raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you change it."))
     if row.state in {ListState.submitted, ListState.accepted}:
         raise Conflict(
-            say(
+            msg(
                 "The list is submitted. To change it, ask the secretariat to return it; then submit it again."
             )
         )
     return row
 
 
-def touch(row: WorksList, act: Act) -> None:
+def touch(row: WorksList, act: Actor) -> None:
     """The list was changed: a new version, and a draft again where it was returned."""
     row.version += 1
     row.changed_at = act.at
     if row.state is ListState.returned:
-        row.state = move(LIST_MOVES, row.state, ListState.draft, say("The works list"))
+        row.state = transition(LIST_MOVES, row.state, ListState.draft, msg("The works list"))
 
 
 def upload_view(row: Upload) -> UploadView:
     """The upload as others see it."""
     return UploadView(
-        row.upload_id, row.file_name, row.file_digest, row.size, row.rows, row.left_out, row.uploaded_at,
+        row.upload_id,
+        row.file_name,
+        row.file_digest,
+        row.size,
+        row.rows,
+        row.left_out,
+        row.uploaded_at,
         row.file is None,
-    )  # fmt: skip
+    )

@@ -10,10 +10,10 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.works import remarks
-from portal.works.models import StagedWork, Undo, Work, WorksList, WorkToMend
+from portal.works.models import InvalidRow, StagedWork, Undo, Work, WorksList
 
 _STAGED = StagedWork.__table__.columns
 _WORK = Work.__table__.columns
@@ -22,7 +22,7 @@ _SAME = [column.name for column in _STAGED if column.name not in {"upload_id", "
 
 def remember(
     session: Session,
-    act: Act,
+    act: Actor,
     row: WorksList,
     *,
     taken: sa.ColumnElement[bool],
@@ -55,7 +55,7 @@ def remember(
 
 def _waiting(session: Session, row: WorksList) -> list[dict[str, Any]]:
     """The rows that wait to be mended: 2,000 at most, and seldom more than a few."""
-    found = session.scalars(sa.select(WorkToMend).where(WorkToMend.list_id == row.id))
+    found = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id))
     return [{name: getattr(one, name) for name in _TO_MEND} for one in found]
 
 
@@ -90,6 +90,6 @@ def restore(session: Session, row: WorksList) -> None:
     if last.added_from == 1:
         remarks.renumbered(session, row)
     if last.to_mend is not None:
-        session.execute(sa.delete(WorkToMend).where(WorkToMend.list_id == row.id))
-        session.add_all(WorkToMend(list_id=row.id, **one) for one in last.to_mend)
+        session.execute(sa.delete(InvalidRow).where(InvalidRow.list_id == row.id))
+        session.add_all(InvalidRow(list_id=row.id, **one) for one in last.to_mend)
     forget(session, row)

@@ -19,17 +19,17 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
-from portal.core.errors import NotFound, Stale
+from portal.core.errors import NotFound, StaleDataError
 from portal.core.gc_pause import no_search_for_cycles
-from portal.core.i18n.messages import from_json, say
+from portal.core.i18n.messages import from_json, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.works.dto import Preview, UploadView
-from portal.works.fields.columns import TITLES, Column, ColumnMapping, plain
-from portal.works.fields.validation import Works
-from portal.works.formats.spreadsheet import How, ReadResult, RowProblem, Told, silent
+from portal.works.fields.columns import TITLES, Column, ColumnMapping, normalize_header
+from portal.works.fields.validation import WorkColumns
+from portal.works.formats.spreadsheet import ReadOptions, ReadResult, RowProblem, Told, silent
 from portal.works.lists import undo
 from portal.works.lists.service import (
     count_rows,
@@ -44,7 +44,7 @@ from portal.works.lists.service import (
 )
 from portal.works.matching import keys
 from portal.works.matching.diff import Paired, paired
-from portal.works.models import MemberColumn, StagedWork, Undo, Upload, Work, WorksList, WorkToMend
+from portal.works.models import InvalidRow, MemberColumn, StagedWork, Undo, Upload, Work, WorksList
 from portal.works.repository import put, row_of
 
 SAMPLE: Final = 20
@@ -68,12 +68,12 @@ class Compared:
 
 @no_search_for_cycles()
 def compare(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, result: ReadResult, told: Told = silent
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, result: ReadResult, told: Told = silent
 ) -> Compared:
     """Hold the rows of a file against the list and each other. It changes nothing, and can take seconds."""
-    require(act, Permission.works_upload, member_id=member_id)
+    require_permission(act, Permission.works_upload, member_id=member_id)
     row = find_list(session, campaign_id, member_id)
-    numbers, there = draft(session, row.id) if row is not None else ((), Works.of(()))
+    numbers, there = draft(session, row.id) if row is not None else ((), WorkColumns.of(()))
     rows = result.rows
     told(0, len(rows))
     repeated = keys.repeated(rows)
@@ -87,7 +87,7 @@ def compare(
     )
 
 
-def stage(session: Session, _act: Act, *, upload_id: str, pairs: Paired, first: int, last: int) -> None:
+def stage(session: Session, _act: Actor, *, upload_id: str, pairs: Paired, first: int, last: int) -> None:
     """Put some rows of a file aside (from place *first*, before *last*). Whose they are: `keep_upload`."""
     some = slice(first, last)
     more = {"target": pairs.targets[some], "same": pairs.same[some]}
@@ -96,14 +96,14 @@ def stage(session: Session, _act: Act, *, upload_id: str, pairs: Paired, first: 
     )
 
 
-def unstage(session: Session, _act: Act, *, upload_id: str) -> None:
+def unstage(session: Session, _act: Actor, *, upload_id: str) -> None:
     """Take the rows of an upload away again."""
     session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == upload_id))
 
 
 def keep_upload(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -119,7 +119,7 @@ def keep_upload(
     So does, for a large file, comparing its rows (*compared*, else done here) and putting them aside
     (*staged*: the id they were put aside under; then the file is kept elsewhere too).
     """
-    require(act, Permission.works_upload, member_id=member_id)
+    require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id)
     _drop(session, row)
     if compared is None:
@@ -147,7 +147,7 @@ def keep_upload(
 
 
 def preview(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, most: int | None = None
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, most: int | None = None
 ) -> Preview:
     """What confirming the waiting upload would do, with *most* of the problems. `NotFound` if none waits."""
     require_own(session, act, Permission.works_upload, campaign_id, member_id)
@@ -160,7 +160,7 @@ def preview(
         tuple(RowProblem(line, column, from_json(said)) for line, column, said in content["problems"][:most]),
         len(content["problems"]),
         _mapping(content["mapping"]),
-        How(*content["how"]),
+        ReadOptions(*content["how"]),
         tuple(content["sheets"]),
         tuple(tuple(cells) for cells in content["top"]),
         tuple((first, second) for first, second in content["repeated"]),
@@ -172,7 +172,7 @@ def preview(
 
 
 def file_of(
-    session: Session, act: Act, *, campaign_id: str, member_id: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> tuple[UploadView, bytes | None]:
     """The waiting file, to be read again; None for the bytes where it is among the passing files."""
     require_own(session, act, Permission.works_upload, campaign_id, member_id)
@@ -183,18 +183,18 @@ def file_of(
 # --- what columns hold ----------------------------------------------------------------------------
 
 
-def remembered(session: Session, act: Act, *, member_id: str) -> Mapping[str, Column | None]:
-    """What the member has said of the columns of its files, by `plain` name."""
-    require(act, Permission.works_upload, member_id=member_id)
+def remembered(session: Session, act: Actor, *, member_id: str) -> Mapping[str, Column | None]:
+    """What the member has said of the columns of its files, by `normalize_header` name."""
+    require_permission(act, Permission.works_upload, member_id=member_id)
     rows = session.scalars(sa.select(MemberColumn).where(MemberColumn.member_id == member_id))
     return {row.name: Column(row.holds) if row.holds else None for row in rows}
 
 
-def remember(session: Session, act: Act, *, member_id: str, said: Mapping[str, Column | None]) -> None:
+def remember(session: Session, act: Actor, *, member_id: str, said: Mapping[str, Column | None]) -> None:
     """Keep what the member says of columns, by their names in the file, for its next file."""
-    require(act, Permission.works_upload, member_id=member_id)
+    require_permission(act, Permission.works_upload, member_id=member_id)
     for name, column in said.items():
-        if 0 < len(key := plain(name)) <= 200:
+        if 0 < len(key := normalize_header(name)) <= 200:
             session.merge(MemberColumn(member_id=member_id, name=key, holds=column.value if column else None))
     session.flush()
 
@@ -203,21 +203,25 @@ def remember(session: Session, act: Act, *, member_id: str, said: Mapping[str, C
 
 
 def confirm_upload(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, shown: str, add: bool = False
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool = False
 ) -> int:
     """Put the waiting upload's good rows into the list; how many of them say something new.
 
     They take the place of all its rows or, with *add*, of those that they are, and the new ones come after.
-    Rows with something wrong wait to be mended. *shown* is the reading on the screen: `Stale` if there was
+    Rows with something wrong wait to be mended. *shown* is the reading on the screen: `StaleDataError` if there was
     another since, or the list was changed.
     """
-    require(act, Permission.works_upload, member_id=member_id)
+    require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id)
     _row, upload = _waiting(session, campaign_id, member_id)
     if upload.upload_id != shown:
-        raise Stale(say("The file was read again meanwhile. Look at the preview before you confirm."))
+        raise StaleDataError(
+            msg("The file was read again meanwhile. Look at the preview before you confirm.")
+        )
     if upload.version != row.version and count_rows(session, row.id):
-        raise Stale(say("The list was changed since the file was read. Read it again before you confirm."))
+        raise StaleDataError(
+            msg("The list was changed since the file was read. Read it again before you confirm.")
+        )
     content = _content(upload)
     require_room(session, row, content["new"] if add else upload.rows, add=add)
     before = last_number(session, row.id) if add else 0
@@ -261,7 +265,7 @@ def _settle_what_waits(
     session: Session, row: WorksList, upload: Upload, unread: Sequence[Mapping[str, Any]] | None
 ) -> None:
     """Rows of earlier files wait no longer once a file has them again, right or wrong; *unread* None: any."""
-    waiting = session.scalars(sa.select(WorkToMend).where(WorkToMend.list_id == row.id)).all()
+    waiting = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id)).all()
     if unread is not None and waiting:
         names = {_called(one.cells) for one in waiting}
         staged = sa.select(StagedWork.code, StagedWork.title).where(
@@ -284,15 +288,15 @@ def _called(cells: Mapping[str, str]) -> str:
 
 
 def _wait_to_be_mended(session: Session, row: WorksList, unread: Sequence[Mapping[str, Any]]) -> None:
-    last = session.scalar(sa.select(sa.func.max(WorkToMend.number)).where(WorkToMend.list_id == row.id)) or 0
+    last = session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == row.id)) or 0
     db.bulk_insert(
         session,
-        WorkToMend.__table__,
+        InvalidRow.__table__,
         ({"list_id": row.id, "number": n, **one} for n, one in enumerate(unread, last + 1)),
     )
 
 
-def discard_upload(session: Session, act: Act, *, campaign_id: str, member_id: str) -> None:
+def discard_upload(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
     """Throw the waiting upload away; the list stays as it is."""
     require_own(session, act, Permission.works_upload, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
@@ -307,7 +311,7 @@ def _drop(session: Session, row: WorksList) -> None:
         session.execute(sa.delete(Upload).where(Upload.list_id == row.id))
 
 
-def sweep(session: Session, act: Act) -> int:
+def sweep(session: Session, act: Actor) -> int:
     """Take away rows put aside over a day ago, for an upload that never came to be or an undo; how many."""
     session.execute(sa.delete(Undo).where(Undo.changed_at < act.at - timedelta(milliseconds=_A_DAY)))
     day_ago = f"{int(act.at.timestamp() * 1000) - _A_DAY:012x}"  # ids begin with their time
@@ -332,7 +336,8 @@ def _pack(result: ReadResult, compared: Compared) -> bytes:
             for one in result.unread
         ],
         "mapping": [
-            result.mapping.row, result.mapping.names,
+            result.mapping.row,
+            result.mapping.names,
             [column.value if column else None for column in result.mapping.columns],
             sorted(result.mapping.guessed),
         ],
@@ -343,7 +348,7 @@ def _pack(result: ReadResult, compared: Compared) -> bytes:
         "new": compared.pairs.new,
         "changed": compared.pairs.changed,
         "gone": compared.gone,
-    }  # fmt: skip
+    }
     return zlib.compress(json.dumps(content, ensure_ascii=False, separators=(",", ":")).encode(), 1)
 
 
@@ -363,5 +368,5 @@ def _waiting(session: Session, campaign_id: str, member_id: str) -> tuple[WorksL
     row = find_list(session, campaign_id, member_id)
     upload = session.get(Upload, row.id) if row is not None else None
     if row is None or upload is None:
-        raise NotFound(say("No uploaded file waits to be confirmed."))
+        raise NotFound(msg("No uploaded file waits to be confirmed."))
     return row, upload

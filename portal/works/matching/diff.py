@@ -11,7 +11,7 @@ from typing import Any, Final
 from portal.works.fields.cell_parsers import distinct
 from portal.works.fields.columns import Column
 from portal.works.fields.identifiers import Scheme
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import FIELDS, WorkRow
 from portal.works.matching.keys import certainly_different, keys_each
 from portal.works.matching.titles import title_key, title_keys
@@ -28,7 +28,7 @@ class Paired:
     ``works`` are those of the table; what it has no column for, they have from the list.
     """
 
-    works: Works
+    works: WorkColumns
     targets: tuple[int | None, ...]
     same: tuple[bool, ...]
 
@@ -46,7 +46,9 @@ class Paired:
 ALL: Final = frozenset(Column)
 
 
-def paired(there: Works, numbers: Sequence[int], given: Works, columns: frozenset[Column] = ALL) -> Paired:
+def paired(
+    there: WorkColumns, numbers: Sequence[int], given: WorkColumns, columns: frozenset[Column] = ALL
+) -> Paired:
     """Find *given* again among the works *there*, whose *numbers* are given; each is found once at most.
 
     *columns* are those that the new table has. A work of which it says nothing new is found first; then the
@@ -60,7 +62,7 @@ def paired(there: Works, numbers: Sequence[int], given: Works, columns: frozense
     left = sorted(set(range(len(there))) - set(found))
     new = [at for at, place in enumerate(found) if place is None]
     if left and new:
-        theirs, ours = Works.of(there[place] for place in left), Works.of(given[at] for at in new)
+        theirs, ours = WorkColumns.of(there[place] for place in left), WorkColumns.of(given[at] for at in new)
         for at, place in zip(new, _by_keys(theirs, ours, by_title=by_title), strict=True):
             found[at] = None if place is None else left[place]
     works = _completed(there, given, found, columns)
@@ -72,7 +74,7 @@ def paired(there: Works, numbers: Sequence[int], given: Works, columns: frozense
     return Paired(works, tuple(None if place is None else numbers[place] for place in found), same)
 
 
-def _alike(there: Works, given: Works, names: Sequence[str]) -> list[int | None]:
+def _alike(there: WorkColumns, given: WorkColumns, names: Sequence[str]) -> list[int | None]:
     """For each of *given* a work that says the same in these fields: any of them will do."""
     places: dict[tuple[Any, ...], list[int]] = {}
     for at, row in enumerate(zip(*(there.fields[name] for name in names), strict=True)):
@@ -83,7 +85,7 @@ def _alike(there: Works, given: Works, names: Sequence[str]) -> list[int | None]
     return [places[row].pop() if places.get(row) else None for row in rows]
 
 
-def _by_keys(there: Works, given: Works, *, by_title: bool) -> list[int | None]:
+def _by_keys(there: WorkColumns, given: WorkColumns, *, by_title: bool) -> list[int | None]:
     """For each of *given* the work that shares its surest key, which no other on either side has."""
     places: dict[str, int] = {}
     for at, keys in enumerate(_keys(there, by_title=by_title)):
@@ -113,7 +115,7 @@ def differ(one: WorkRow, other: WorkRow) -> bool:
     return certainly_different(one, other) or bool(one.code and other.code and one.code != other.code)
 
 
-def _keys(works: Works, *, by_title: bool) -> Iterator[tuple[str, ...]]:
+def _keys(works: WorkColumns, *, by_title: bool) -> Iterator[tuple[str, ...]]:
     """What each work can be found by, the surest first; without what stands at several."""
     titles = title_keys(works.fields["title"]) if by_title else [""] * len(works)
     every = []
@@ -131,7 +133,9 @@ def _said(name: str, columns: frozenset[Column]) -> bool:
     return Column(name) in columns
 
 
-def _completed(there: Works, given: Works, found: Sequence[int | None], columns: frozenset[Column]) -> Works:
+def _completed(
+    there: WorkColumns, given: WorkColumns, found: Sequence[int | None], columns: frozenset[Column]
+) -> WorkColumns:
     """*given* with what the table could not say taken from where each was *found*."""
     schemes = frozenset(Scheme) & columns
     fields = dict(given.fields)
@@ -151,7 +155,7 @@ def _completed(there: Works, given: Works, found: Sequence[int | None], columns:
                 new if place is None else old[place]
                 for new, place in zip(given.fields[name], found, strict=True)
             ]
-    return Works(fields)
+    return WorkColumns(fields)
 
 
 @dataclass(frozen=True)
@@ -168,7 +172,7 @@ def changed_fields(before: WorkRow, after: WorkRow) -> tuple[str, ...]:
     return tuple(name for name in COMPARED if getattr(before, name) != getattr(after, name))
 
 
-def differences(before: Works, after: Works) -> tuple[Difference, ...]:
+def differences(before: WorkColumns, after: WorkColumns) -> tuple[Difference, ...]:
     """What has changed from one state of a list to another: first changed and new works, then those gone."""
     targets = followed(before, after)
     same = [before.fields[name] for name in COMPARED], [after.fields[name] for name in COMPARED]
@@ -183,7 +187,7 @@ def differences(before: Works, after: Works) -> tuple[Difference, ...]:
     return (*changes, *(Difference(row, None) for at, row in enumerate(before) if at not in kept))
 
 
-def followed(before: Works, after: Works) -> list[int | None]:
+def followed(before: WorkColumns, after: WorkColumns) -> list[int | None]:
     """For each work of *after* its place in *before*, an earlier state of the same list; None: it is new.
 
     More is taken for the same than in a new file (`paired`), where nobody has looked yet: here a work whose
@@ -193,14 +197,17 @@ def followed(before: Works, after: Works) -> list[int | None]:
     left = sorted(set(range(len(before))) - set(targets))
     new = [place for place, target in enumerate(targets) if target is None]
     if left and new:
-        there, given = Works.of(before[at] for at in left), Works.of(after[place] for place in new)
+        there, given = (
+            WorkColumns.of(before[at] for at in left),
+            WorkColumns.of(after[place] for place in new),
+        )
         for place, target in zip(new, paired(there, left, given).targets, strict=True):
             targets[place] = target
         _look_closer(before, after, targets, set(left) - set(targets))
     return targets
 
 
-def _look_closer(before: Works, after: Works, targets: list[int | None], gone: set[int]) -> None:
+def _look_closer(before: WorkColumns, after: WorkColumns, targets: list[int | None], gone: set[int]) -> None:
     """Find works again that have no key in common with what they were; *gone*: those not found yet."""
     by_title: dict[str, list[int]] = {}
     for at in sorted(gone):
@@ -217,7 +224,7 @@ def _look_closer(before: Works, after: Works, targets: list[int | None], gone: s
 
 
 def _in_its_place(
-    before: Works, after: Works, targets: Sequence[int | None], gone: set[int], place: int
+    before: WorkColumns, after: WorkColumns, targets: Sequence[int | None], gone: set[int], place: int
 ) -> int | None:
     """The work that stood where this one stands, right after the same neighbour, if it could be this one."""
     neighbour = targets[place - 1] if place else -1

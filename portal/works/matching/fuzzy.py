@@ -14,9 +14,9 @@ from typing import Final, NamedTuple
 
 from rapidfuzz.fuzz import ratio
 
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.works.fields.identifiers import NAMES, Scheme
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
 from portal.works.matching.keys import OFTEN, certainly_different, keys_each, repeated
 from portal.works.matching.titles import spaced
@@ -37,10 +37,10 @@ class Pair(NamedTuple):
     first: int
     second: int
     score: int
-    why: Sentence
+    why: LazyMessage
 
 
-def doubles(works: Works) -> tuple[Pair, ...]:
+def doubles(works: WorkColumns) -> tuple[Pair, ...]:
     """The pairs that seem to be one work: the sure ones in the order of the list, then the most alike."""
     keys = keys_each(works)
     sure = {}
@@ -51,13 +51,13 @@ def doubles(works: Works) -> tuple[Pair, ...]:
     return (*sure.values(), *near(works, besides=sure.keys()))
 
 
-def alike(one: WorkRow, other: WorkRow) -> tuple[int, Sentence] | None:
+def alike(one: WorkRow, other: WorkRow) -> tuple[int, LazyMessage] | None:
     """How alike two works are in percent, and by what; None where they are not to be taken for one."""
-    found = doubles(Works.of((one, other)))
+    found = doubles(WorkColumns.of((one, other)))
     return (found[0].score, found[0].why) if found else None
 
 
-def near(works: Works, *, besides: Container[tuple[int, int]] = ()) -> tuple[Pair, ...]:
+def near(works: WorkColumns, *, besides: Container[tuple[int, int]] = ()) -> tuple[Pair, ...]:
     """Works of one kind, published within a year of each other, whose titles differ in few letters.
 
     Pairs that are told already (*besides*) are left out.
@@ -76,7 +76,7 @@ def near(works: Works, *, besides: Container[tuple[int, int]] = ()) -> tuple[Pai
                 scores[pair] = max(score, scores.get(pair, 0))
     years = [int(day[:4]) if day else None for day in works.fields["published"]]
     found = [
-        Pair(a, b, score, say("titles %(score)s %% alike", score=score))
+        Pair(a, b, score, msg("titles %(score)s %% alike", score=score))
         for (a, b), score in scores.items()
         if (a, b) not in besides and _near_years(years[a], years[b]) and not _apart(works[a], works[b])
     ]
@@ -86,16 +86,16 @@ def near(works: Works, *, besides: Container[tuple[int, int]] = ()) -> tuple[Pai
 # --- what two works have in common ----------------------------------------------------------------
 
 
-def _same(key: str, one: WorkRow, other: WorkRow) -> Sentence | None:
+def _same(key: str, one: WorkRow, other: WorkRow) -> LazyMessage | None:
     """What two works have in common by this key of `portal.works.matching.keys`; None for parts of a series."""
     by, _, what = key.partition(":")
     if by == "id":
-        return say("same %(number)s", number=NAMES[Scheme(what.partition(":")[0])])
+        return msg("same %(number)s", number=NAMES[Scheme(what.partition(":")[0])])
     if by == "at":
-        return say("same web address")
+        return msg("same web address")
     if _apart(one, other):
         return None
-    return say("same title, kind and year") if one.published else say("same title and kind")
+    return msg("same title, kind and year") if one.published else msg("same title and kind")
 
 
 def _apart(one: WorkRow, other: WorkRow) -> bool:

@@ -27,7 +27,7 @@ from hashlib import sha256
 from itertools import chain
 from typing import Final
 
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import OtherTitle, TitleType, WorkRow
 from portal.works.matching.titles import title_keys
 
@@ -81,10 +81,10 @@ def address_key(url: str) -> str:
 
 def keys_of(row: WorkRow) -> tuple[str, ...]:
     """The keys under which the row can meet another, the surest first; each begins with its kind."""
-    return keys_each(Works.of((row,)))[0]
+    return keys_each(WorkColumns.of((row,)))[0]
 
 
-def keys_each(works: Works) -> list[tuple[str, ...]]:
+def keys_each(works: WorkColumns) -> list[tuple[str, ...]]:
     """`keys_of` for each of many works, a column at a time: the titles of all are folded at once."""
     fields = works.fields
     columns = [fields["title"], fields["title_ja"], fields["title_en"]]
@@ -144,7 +144,7 @@ def telling(keys: Iterable[tuple[str, ...]]) -> Iterator[tuple[str, ...]]:
     return (tuple(key for key in some if key not in often) for some in given)
 
 
-def packed_keys(works: Works) -> tuple[bytes, bytes]:
+def packed_keys(works: WorkColumns) -> tuple[bytes, bytes]:
     """What the works of a list can be met by, as it is kept: the keys, and the number of the work of each.
 
     A key is the first 64 bits of its SHA-256, a number (from 1) has 32 bits; both signed, little-endian.
@@ -215,7 +215,7 @@ def shared_works(
     the keys (as `unpacked_keys`) that name a work among all of its rows.
     """
     rows = list(lists)
-    each = keys_each(Works.of(one.row for one in rows))
+    each = keys_each(WorkColumns.of(one.row for one in rows))
     index: dict[str, list[int]] = defaultdict(list)
     for place, keys_there in enumerate(each):
         for key in keys_there:
@@ -290,9 +290,9 @@ def _surest(key: str) -> tuple[int, bool, str]:
 def repeated(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
     """Rows of one list that seem to repeat an earlier one, as (earlier, later) positions from 0.
 
-    `Works` are taken as they are, without an object for each.
+    `WorkColumns` are taken as they are, without an object for each.
     """
-    works = Works.of(rows)
+    works = WorkColumns.of(rows)
     keys = keys_each(works)
     again = {key for key, number in Counter(chain.from_iterable(keys)).items() if number > 1}
     seen: dict[str, int] = {}

@@ -36,15 +36,21 @@ _WORDS: Final = {
     word: number
     for number, words in enumerate(
         (
-            "1st first one i ファスト 一", "2nd second two ii セカンド 二", "3rd third three iii サド 三",
-            "4th fourth four iv フォス 四", "5th fifth five v フィフス 五", "6th sixth six vi 六",
-            "7th seventh seven vii 七", "8th eighth eight viii 八", "9th ninth nine ix 九",
+            "1st first one i ファスト 一",
+            "2nd second two ii セカンド 二",
+            "3rd third three iii サド 三",
+            "4th fourth four iv フォス 四",
+            "5th fifth five v フィフス 五",
+            "6th sixth six vi 六",
+            "7th seventh seven vii 七",
+            "8th eighth eight viii 八",
+            "9th ninth nine ix 九",
             "10th tenth ten x 十",
         ),
         start=1,
     )
     for word in words.split()
-}  # fmt: skip
+}
 _ORDINAL: Final = "[0-9]{1,2}(?:st|nd|rd|th)|first|second|third|fourth|fifth|sixth|seventh|eighth|ninth|tenth"
 _AFTER: Final = (
     "(?: ?([0-9]{1,2}|ii|iii|iv|v|vi|vii|viii|ix)| (i|x|one|two|three|four|five|six|seven|eight|nine|ten))"

@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
 from portal import db
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.normalization import Words, rank
 from portal.core.permissions import Permission
 from portal.works.fields.work import WorkRow
@@ -54,7 +54,7 @@ INDEX: Final = "works.index"
 """The kind of job that has the works of a long submission found: it takes seconds; nobody waits for it."""
 
 
-def index_submission(session: Session, _act: Act, *, submission_id: str) -> None:
+def index_submission(session: Session, _act: Actor, *, submission_id: str) -> None:
     """Have the works of a new submission found; what its member submitted before is no longer found."""
     of_the_same = sa.select(Submission.id).join(
         one := aliased(Submission),
@@ -78,26 +78,24 @@ def index_submission(session: Session, _act: Act, *, submission_id: str) -> None
     )
 
 
-def indexer(act: Act, payload: Mapping[str, Any]) -> None:
+def indexer(act: Actor, payload: Mapping[str, Any]) -> None:
     """The job's handler."""
     db.run(index_submission, act, submission_id=payload["submission_id"])
 
 
-def find_works(session: Session, act: Act, *, words: Words, first: int, number: int) -> FoundWorks:
+def find_works(session: Session, act: Actor, *, words: Words, first: int, number: int) -> FoundWorks:
     """*number* works from place *first* (0 …) of those that have *words*.
 
     For a member its own lists as they stand now, draft or not; for staff the latest submissions.
     """
-    require(act, Permission.works_read)
+    require_permission(act, Permission.works_read)
     if act.is_staff:
         return _submitted(session, words, first, number)
     return _own(session, act.member_id or "", words, first, number)
 
 
 def _own(session: Session, member_id: str, words: Words, first: int, number: int) -> FoundWorks:
-    where = (
-        Work.list_id == WorksList.id, WorksList.member_id == member_id, db.holds(Work.search, words)
-    )  # fmt: skip
+    where = (Work.list_id == WorksList.id, WorksList.member_id == member_id, db.holds(Work.search, words))
     query = sa.select(Work.list_id, Work.number, Work.search).where(*where).limit(MOST)
     texts = [((list_id, n), text) for list_id, n, text in session.execute(query)]
     found = len(texts)

@@ -13,14 +13,14 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.tasks import service as tasks
-from portal.tasks.service import Ending, File, Files, Onward, Progress, Step, Unit, Work
+from portal.tasks.service import File, Files, NextLink, Progress, Step, TaskResult, Unit, Work
 from portal.works.fields.columns import HEADINGS, Column
-from portal.works.fields.validation import Works, with_consent
+from portal.works.fields.validation import WorkColumns, with_consent
 from portal.works.formats.spreadsheet import SMALL_ROWS, cells_of, csv_file
 from portal.works.lists import service as lists
 from portal.works.matching.diff import Difference, differences
@@ -54,7 +54,7 @@ class Changes:
 
 
 def changes(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str | None = None
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None = None
 ) -> Changes | None:
     """What is else in a submission (None: in the member's own draft) than in the one before, if one was."""
     here = {"campaign_id": campaign_id, "member_id": member_id}
@@ -67,7 +67,7 @@ def changes(
 
 
 def _earlier(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str | None
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
 ) -> tuple[Submission | None, int]:
     """The submission to compare with, and how many works are compared with it."""
     here = {"campaign_id": campaign_id, "member_id": member_id}
@@ -80,25 +80,27 @@ def _earlier(
     return session.scalars(query.where(Submission.number < now.number)).first(), now.count
 
 
-def _both(session: Session, earlier: Submission, submission_id: str | None) -> tuple[Works, Works]:
+def _both(
+    session: Session, earlier: Submission, submission_id: str | None
+) -> tuple[WorkColumns, WorkColumns]:
     """The two lists, consents spelled out."""
     before = submissions.submission_rows(session, earlier.id)
     if submission_id is not None:
         return before, submissions.submission_rows(session, submission_id)
     row = lists.find_list(session, earlier.campaign_id, earlier.member_id)
     if row is None:
-        return before, Works.of(())
+        return before, WorkColumns.of(())
     return before, with_consent(lists.draft(session, row.id)[1], row.consent)
 
 
 # --- as a file ------------------------------------------------------------------------------------
 
-_WORDS: Final = {"added": say("New"), "changed": say("Changed"), "gone": say("Taken out")}
+_WORDS: Final = {"added": msg("New"), "changed": msg("Changed"), "gone": msg("Taken out")}
 
 
 def written(listed: Sequence[Difference], language: str) -> bytes:
     """The changes as CSV: a line for each changed field, and for each work that came or went."""
-    heads = (say("What happened"), say("Title of the work"), say("Column"), say("Before"), say("Now"))
+    heads = (msg("What happened"), msg("Title of the work"), msg("Column"), msg("Before"), msg("Now"))
     return csv_file([[one.render(language) for one in heads], *_lines(listed, language)])
 
 
@@ -115,12 +117,14 @@ def _lines(listed: Sequence[Difference], language: str) -> Iterator[Sequence[str
 
 
 def ask(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str | None = None
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None = None
 ) -> str:
     """Have the worker compare two long lists; the errand's id."""
     here: dict[str, Any] = {
-        "campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id
-    }  # fmt: skip
+        "campaign_id": campaign_id,
+        "member_id": member_id,
+        "submission_id": submission_id,
+    }
     earlier, _count = _earlier(session, act, **here)
     if earlier is None:
         raise NotFound
@@ -131,17 +135,17 @@ def ask(
         act,
         kind=CHANGES,
         key=f"{CHANGES}:{submission_id or f'{campaign_id}:{member_id}:{version}'}:{act.language}",
-        title=say("What changed since submission %(number)s", number=earlier.number),
-        steps=(Step(say("Fetch the works"), 1), Step(say("Compare them"), 3, Unit.rows)),
+        title=msg("What changed since submission %(number)s", number=earlier.number),
+        steps=(Step(msg("Fetch the works"), 1), Step(msg("Compare them"), 3, Unit.rows)),
         payload=here,
-        onward=Onward(onward, say("Back to the works")),
+        onward=NextLink(onward, msg("Back to the works")),
     )
 
 
 def writer(files: Files) -> Work:
     """Writes the file of changes as whoever asked may have it at that time."""
 
-    def write(act: Act, payload: Mapping[str, Any], progress: Progress) -> Ending:
+    def write(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
         before, after = db.read(_compared, act, **payload)
         progress.step(1)
@@ -149,7 +153,7 @@ def writer(files: Files) -> Work:
         progress(len(after), len(after))
         data = written(listed, act.language)
         said = _how_many(len(listed))
-        return Ending(
+        return TaskResult(
             lambda _session, _act: said, File(files.put(data), "changes.csv", "text/csv", len(data))
         )
 
@@ -157,8 +161,8 @@ def writer(files: Files) -> Work:
 
 
 def _compared(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str | None
-) -> tuple[Works, Works]:
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
+) -> tuple[WorkColumns, WorkColumns]:
     here = {"campaign_id": campaign_id, "member_id": member_id}
     earlier, _count = _earlier(session, act, **here, submission_id=submission_id)
     if earlier is None:
@@ -166,5 +170,5 @@ def _compared(
     return _both(session, earlier, submission_id)
 
 
-def _how_many(count: int) -> Sentence:
-    return say_n("%(n)s work has changed.", "%(n)s works have changed.", count)
+def _how_many(count: int) -> LazyMessage:
+    return msg_plural("%(n)s work has changed.", "%(n)s works have changed.", count)

@@ -9,7 +9,7 @@ from typing import Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.works.dto import NumberedRow
 from portal.works.models import SubmittedWork
@@ -23,7 +23,7 @@ _AT_ONCE: Final = 500
 
 def called(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,

@@ -13,12 +13,12 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.matching.keys import packed_keys, unpacked_keys
 from portal.works.models import Submission, SubmittedKeys, WorkKey
 
 
-def keep_keys(session: Session, submission: Submission, works: Works) -> int:
+def keep_keys(session: Session, submission: Submission, works: WorkColumns) -> int:
     """Keep what the works of a new submission can be met by; how many of its keys others have too.
 
     One after the other in a campaign: of two lists submitted at the same moment, one has to see the other.

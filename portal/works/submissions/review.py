@@ -9,12 +9,12 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, require
+from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import say
+from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.works import remarks
@@ -30,21 +30,21 @@ MAX_REMARK: Final = 1_000
 
 
 def accept(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> SubmissionView:
     """Staff accept a submission; *submission_id* is the one on the screen."""
-    require(act, Permission.works_accept)
+    require_permission(act, Permission.works_accept)
     row, submission = _under_review(session, campaign_id, member_id, submission_id)
-    row.state = move(LIST_MOVES, row.state, ListState.accepted, say("The works list"))
+    row.state = transition(LIST_MOVES, row.state, ListState.accepted, msg("The works list"))
     log.append(
         session, act, "works:list:accepted", submission_id, {"campaign": campaign_id, "member": member_id}
     )
     return submission_view(submission, row.state)
 
 
-def accept_several(session: Session, act: Act, *, campaign_id: str, submission_ids: Iterable[str]) -> int:
+def accept_several(session: Session, act: Actor, *, campaign_id: str, submission_ids: Iterable[str]) -> int:
     """Staff accept all of these submissions, or none where one cannot be accepted any more; how many."""
-    require(act, Permission.works_accept)
+    require_permission(act, Permission.works_accept)
     found = [session.get(Submission, one) for one in set(submission_ids)]
     chosen = [one for one in found if one is not None and one.campaign_id == campaign_id]
     if len(chosen) < len(found):
@@ -57,7 +57,7 @@ def accept_several(session: Session, act: Act, *, campaign_id: str, submission_i
 
 def remark(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -69,15 +69,17 @@ def remark(
 
     It is staff's own until the submission is returned, and cannot be changed after.
     """
-    require(act, Permission.works_return)
+    require_permission(act, Permission.works_return)
     row, submission = _under_review(session, campaign_id, member_id, submission_id)
     if row.state is ListState.returned:
-        raise Conflict(say("The list is returned already; the member is mending it."))
+        raise Conflict(msg("The list is returned already; the member is mending it."))
     if not 1 <= number <= submission.count:
         raise NotFound
     text = text.strip()
     if len(text) > MAX_REMARK:
-        raise Invalid([Problem("text", say("This is longer than %(most)s characters.", most=MAX_REMARK))])
+        raise ValidationError(
+            [FieldError("text", msg("This is longer than %(most)s characters.", most=MAX_REMARK))]
+        )
     old = session.get(WorkRemark, (submission_id, number))
     if old is not None:
         session.delete(old)
@@ -95,23 +97,23 @@ def remark(
 
 
 def return_(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str, reason: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str, reason: str
 ) -> SubmissionView:
     """Staff return a submission, with a reason or with remarks at its works.
 
     The member can change the list again and gets a message.
     """
-    require(act, Permission.works_return)
+    require_permission(act, Permission.works_return)
     row, submission = _under_review(session, campaign_id, member_id, submission_id)
-    row.state = move(LIST_MOVES, row.state, ListState.returned, say("The works list"))
+    row.state = transition(LIST_MOVES, row.state, ListState.returned, msg("The works list"))
     row.reason, row.changed_at = reason.strip(), act.at
     sent = remarks.send(session, act, row, submission)
     if not row.reason and not sent:
-        raise Invalid(
+        raise ValidationError(
             [
-                Problem(
+                FieldError(
                     "reason",
-                    say("Say what has to be mended, here or at single works; the member will read it."),
+                    msg("Say what has to be mended, here or at single works; the member will read it."),
                 )
             ]
         )
@@ -131,7 +133,7 @@ def return_(
     return submission_view(submission, row.state)
 
 
-def _tell(session: Session, act: Act, row: WorksList, submission_id: str, sent: int) -> None:
+def _tell(session: Session, act: Actor, row: WorksList, submission_id: str, sent: int) -> None:
     """A message to everybody of the member who can mend the list."""
     for seat in members.live_seats(session, row.member_id):
         if not act_may_mend(seat.roles):
@@ -167,9 +169,9 @@ def _under_review(
         raise NotFound
     latest = latest_submission(session, campaign_id, member_id)
     if latest is None or latest.id != submission_id:
-        raise Stale(say("The member has submitted another list meanwhile. Look at that one."))
+        raise StaleDataError(msg("The member has submitted another list meanwhile. Look at that one."))
     if row.state is ListState.draft:
-        raise Conflict(say("The member is changing this list; wait until it is submitted again."))
+        raise Conflict(msg("The member is changing this list; wait until it is submitted again."))
     return row, submission
 
 
@@ -177,7 +179,7 @@ def _under_review(
 
 
 def submitted_work(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str, number: int
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str, number: int
 ) -> NumberedRow:
     """One work of a submission, for its member and for staff; `NotFound` for everybody else."""
     readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
@@ -188,7 +190,7 @@ def submitted_work(
 
 
 def remarks_at(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> tuple[Mapping[int, Remark], Sequence[Remark]]:
     """The remarks at works of a submission, by number; and those of the one before, with how it answers them.
 
@@ -200,9 +202,9 @@ def remarks_at(
     return remarks.at_works(session, submission_id, unsent=act.is_staff), remarks.before(session, submission)
 
 
-def own_remarks(session: Session, act: Act, *, campaign_id: str, member_id: str) -> Sequence[Remark]:
+def own_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Sequence[Remark]:
     """What staff said to works of a returned list, until it is submitted again."""
-    require(act, Permission.works_read, member_id=member_id)
+    require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     open_ = row is not None and row.state in {ListState.draft, ListState.returned}

@@ -13,17 +13,17 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core import normalization
-from portal.core.actor import Act, require
-from portal.core.errors import Invalid, NotFound, Problem, Stale
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.normalization import Words
 from portal.core.permissions import Permission
-from portal.core.state_machine import move
+from portal.core.state_machine import transition
 from portal.jobs import queue
 from portal.works import remarks
 from portal.works.dto import NumberedRow, RowsPage, SubmissionView
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import Listing, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS
 from portal.works.lists.service import (
@@ -56,7 +56,7 @@ PAGE: Final = 50
 
 def rows_digest(rows: Iterable[WorkRow]) -> str:
     """The digest of a submission: over RFC 8785 JSON ``{"format": "rensho/works/1", "rows": […]}``."""
-    return _digest(columns_of(Works.of(rows)))
+    return _digest(columns_of(WorkColumns.of(rows)))
 
 
 def _digest(columns: Mapping[str, Sequence[Any]]) -> str:
@@ -76,13 +76,13 @@ def key_hash(key: str) -> str:
 
 
 def what_would_be_submitted(
-    session: Session, act: Act, *, campaign_id: str, member_id: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> tuple[Mapping[Listing, str], int]:
     """The digest that submitting now would give, by the consent chosen for the rest; and the count."""
-    require(act, Permission.works_submit, member_id=member_id)
+    require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
     row = _list(session, campaign_id, member_id)
-    columns = _columns(session, row) if row is not None else columns_of(Works.of(()))
+    columns = _columns(session, row) if row is not None else columns_of(WorkColumns.of(()))
     return {one: _digest(_consenting(columns, one)) for one in Listing}, len(columns["title"])
 
 
@@ -98,7 +98,7 @@ def _consenting(columns: Mapping[str, Sequence[Any]], consent: Listing) -> dict[
 
 def submit(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -107,23 +107,25 @@ def submit(
 ) -> SubmissionView:
     """Submit the list as it stands; *consent* says where works may be listed whose row does not.
 
-    *shown* is the list's version on the screen: `Stale` if it moved. Raises `Invalid` for an empty list.
+    *shown* is the list's version on the screen: `StaleDataError` if it moved. Raises `ValidationError` for an empty list.
     """
-    require(act, Permission.works_submit, member_id=member_id)
+    require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
     if consent not in set(Listing):
-        raise Invalid([Problem("consent", say("Choose where your works may be listed."))])
+        raise ValidationError([FieldError("consent", msg("Choose where your works may be listed."))])
     row = locked_list(session, campaign_id, member_id)
     if shown is not None and row.version != shown:
-        raise Stale(say("The list was changed meanwhile. Look at it again before you submit it."))
+        raise StaleDataError(msg("The list was changed meanwhile. Look at it again before you submit it."))
     row.state = _from_returned(row.state)
-    row.state = move(LIST_MOVES, row.state, ListState.submitted, say("The works list"))
+    row.state = transition(LIST_MOVES, row.state, ListState.submitted, msg("The works list"))
     row.consent, row.reason, row.changed_at = Listing(consent), None, act.at
     if waiting := count_to_mend(session, row.id):
-        raise Invalid([Problem("list", _to_mend(waiting))])
+        raise ValidationError([FieldError("list", _to_mend(waiting))])
     columns = _consenting(_columns(session, row), row.consent)
     if not columns["title"]:
-        raise Invalid([Problem("list", say("The list is empty. Upload a table or add works first."))])
+        raise ValidationError(
+            [FieldError("list", msg("The list is empty. Upload a table or add works first."))]
+        )
     submission = _write(session, act, row, columns)
     remarks.carry(session, row, submission)
     log.append(
@@ -146,21 +148,21 @@ def submit(
 def _from_returned(state: ListState) -> ListState:
     """A returned list that needed no change is submitted again through the same two steps."""
     return (
-        move(LIST_MOVES, state, ListState.draft, say("The works list"))
+        transition(LIST_MOVES, state, ListState.draft, msg("The works list"))
         if state is ListState.returned
         else state
     )
 
 
-def _to_mend(waiting: int) -> Sentence:
-    return say_n(
+def _to_mend(waiting: int) -> LazyMessage:
+    return msg_plural(
         "%(n)s row still waits to be mended. Mend it, or take it out, before you submit the list.",
         "%(n)s rows still wait to be mended. Mend them, or take them out, before you submit the list.",
         waiting,
     )
 
 
-def _write(session: Session, act: Act, row: WorksList, columns: Mapping[str, Sequence[Any]]) -> Submission:
+def _write(session: Session, act: Actor, row: WorksList, columns: Mapping[str, Sequence[Any]]) -> Submission:
     last = session.scalar(
         sa.select(sa.func.max(Submission.number)).where(
             Submission.campaign_id == row.campaign_id, Submission.member_id == row.member_id
@@ -168,9 +170,15 @@ def _write(session: Session, act: Act, row: WorksList, columns: Mapping[str, Seq
     )
     count = len(columns["title"])
     submission = Submission(
-        id=new_id(), campaign_id=row.campaign_id, member_id=row.member_id, number=(last or 0) + 1,
-        digest=_digest(columns), count=count, submitted_at=act.at, submitted_by=act.person_id,
-    )  # fmt: skip
+        id=new_id(),
+        campaign_id=row.campaign_id,
+        member_id=row.member_id,
+        number=(last or 0) + 1,
+        digest=_digest(columns),
+        count=count,
+        submitted_at=act.at,
+        submitted_by=act.person_id,
+    )
     session.add(submission)
     session.flush()
     _copy(session, submission, row)
@@ -205,7 +213,7 @@ def _copy(session: Session, submission: Submission, row: WorksList) -> None:
 # --- reading --------------------------------------------------------------------------------------
 
 
-@db.once
+@db.cached_query
 def submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
     """The latest submission of every member of the campaign, by member id. Access is the caller's."""
     return _latest(_of_campaign(session, campaign_id))
@@ -218,7 +226,7 @@ def submissions_of(
     return _latest(_of_members(session, campaign_id, tuple(member_ids)))
 
 
-@db.once
+@db.cached_query
 def count_unreviewed(session: Session, campaign_id: str) -> int:
     """How many lists are submitted, and neither accepted nor returned. Access is the caller's."""
     waiting = WorksList.campaign_id == campaign_id, WorksList.state == ListState.submitted
@@ -240,9 +248,9 @@ def _of_members(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
     return with_states(campaign_id).where(Submission.member_id.in_(member_ids)).order_by(Submission.number)
 
 
-def history(session: Session, act: Act, *, campaign_id: str, member_id: str) -> tuple[SubmissionView, ...]:
+def history(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> tuple[SubmissionView, ...]:
     """All submissions of a member, the latest first; of the earlier ones the state says nothing any more."""
-    require(act, Permission.works_read, member_id=member_id)
+    require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
     row = _list(session, campaign_id, member_id)
     found = session.scalars(
@@ -253,13 +261,13 @@ def history(session: Session, act: Act, *, campaign_id: str, member_id: str) -> 
     return tuple(submission_view(one, row.state if row else ListState.submitted) for one in found)
 
 
-def submission_rows(session: Session, submission_id: str) -> Works:
+def submission_rows(session: Session, submission_id: str) -> WorkColumns:
     """The rows of a submission in order, consents spelled out. Access is the caller's."""
     query = sa.select(*raw(SubmittedWork)).where(SubmittedWork.submission_id == submission_id)
     return works_of(session.execute(query.order_by(SubmittedWork.number)).all())
 
 
-@db.once
+@db.cached_query
 def listed_where(session: Session, submission_id: str) -> Mapping[Listing, int]:
     """How many works of a submission may be listed where, the widest first. Access is the caller's."""
     where = SubmittedWork.submission_id == submission_id
@@ -270,7 +278,7 @@ def listed_where(session: Session, submission_id: str) -> Mapping[Listing, int]:
 
 def submitted_page(
     session: Session,
-    act: Act,
+    act: Actor,
     *,
     campaign_id: str,
     member_id: str,
@@ -322,24 +330,24 @@ def _numbers(
 
 
 def submitted_rows(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str
-) -> Works:
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
+) -> WorkColumns:
     """All rows of a submission, for its member and for staff (for exports)."""
     readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
     return submission_rows(session, submission_id)
 
 
-def place_of(session: Session, act: Act, submission_id: str) -> dict[str, str]:
+def place_of(session: Session, act: Actor, submission_id: str) -> dict[str, str]:
     """Campaign, member and id of a submission, as use cases take them; `NotFound` for another member's."""
     row = session.get(Submission, submission_id)
     if row is None:
         raise NotFound
-    require(act, Permission.works_read, member_id=row.member_id)
+    require_permission(act, Permission.works_read, member_id=row.member_id)
     return {"campaign_id": row.campaign_id, "member_id": row.member_id, "submission_id": row.id}
 
 
 def submitted_from(
-    session: Session, act: Act, *, submission_id: str, first: int, limit: int
+    session: Session, act: Actor, *, submission_id: str, first: int, limit: int
 ) -> tuple[NumberedRow, ...]:
     """At most *limit* works of a submission from the number *first* on, for its member and for staff."""
     place_of(session, act, submission_id)
@@ -351,10 +359,10 @@ def submitted_from(
 
 
 def readable(
-    session: Session, act: Act, *, campaign_id: str, member_id: str, submission_id: str
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> Submission:
     """A submission, for its member and for staff; `NotFound` for everybody else (for this room)."""
-    require(act, Permission.works_read, member_id=member_id)
+    require_permission(act, Permission.works_read, member_id=member_id)
     row = session.get(Submission, submission_id)
     if row is None or (row.campaign_id, row.member_id) != (campaign_id, member_id):
         raise NotFound

@@ -9,9 +9,9 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.tasks.service import Files
 from portal.web.responses import as_file
 from portal.works.fields.columns import Column
@@ -21,47 +21,47 @@ from portal.works.filters import STATE_WORDS
 
 bp = Blueprint("works", __name__)
 
-COLUMN_WORDS: dict[str, Sentence | str] = {
-    Column.code: say("Your own code"),
-    Column.title_main: say("Title of the work"),
-    Column.reading: say("Reading (kana)"),
-    Column.title_ja: say("Japanese title"),
-    Column.title_en: say("English title"),
-    Column.romanised: say("Romanised title"),
-    Column.kind: say("Kind"),
-    Column.published: say("First published"),
-    Column.territories: say("Territories of your rights"),
-    Column.co_owners: say("Co-owners"),
-    Column.url: say("Web address"),
-    Column.consent: say("May be listed"),
-    Column.identifiers: say("Identifiers"),
-    Column.other_titles: say("Other titles"),
-    Column.origin: say("Country of origin"),
-    Column.role: say("Your role"),
-    Column.rights: say("Rights"),
-    Column.share: say("Your share"),
-    Column.since: say("Rights from"),
-    Column.until: say("Rights until"),
-    Column.notice: say("Copyright notice"),
-    Column.reserved: say("Data mining reserved"),
-    Column.reservation: say("Reserved where"),
+COLUMN_WORDS: dict[str, LazyMessage | str] = {
+    Column.code: msg("Your own code"),
+    Column.title_main: msg("Title of the work"),
+    Column.reading: msg("Reading (kana)"),
+    Column.title_ja: msg("Japanese title"),
+    Column.title_en: msg("English title"),
+    Column.romanised: msg("Romanised title"),
+    Column.kind: msg("Kind"),
+    Column.published: msg("First published"),
+    Column.territories: msg("Territories of your rights"),
+    Column.co_owners: msg("Co-owners"),
+    Column.url: msg("Web address"),
+    Column.consent: msg("May be listed"),
+    Column.identifiers: msg("Identifiers"),
+    Column.other_titles: msg("Other titles"),
+    Column.origin: msg("Country of origin"),
+    Column.role: msg("Your role"),
+    Column.rights: msg("Rights"),
+    Column.share: msg("Your share"),
+    Column.since: msg("Rights from"),
+    Column.until: msg("Rights until"),
+    Column.notice: msg("Copyright notice"),
+    Column.reserved: msg("Data mining reserved"),
+    Column.reservation: msg("Reserved where"),
     **{scheme.value: name for scheme, name in NAMES.items()},
 }
 
 
-def own_member(act: Act) -> str:
+def own_member(act: Actor) -> str:
     """The acting member; a list is always some member's."""
     if act.member_id is None:
         raise NotFound
     return act.member_id
 
 
-def in_campaign(act: Act, campaign_id: str) -> dict[str, Any]:
+def member_scope(act: Actor, campaign_id: str) -> dict[str, Any]:
     """The acting member's place in a campaign, as use cases take it."""
     return {"campaign_id": campaign_id, "member_id": own_member(act)}
 
 
-def rendered(template: str, act: Act, campaign_id: str, **values: Any) -> str:
+def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> str:
     """A page of the room, with the campaign and the words that its templates use."""
     campaign = db.read(campaigns.get, act, campaign_id)
     return render_template(

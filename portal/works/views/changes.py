@@ -8,15 +8,15 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.works.submissions import changes
-from portal.works.views.base import bp, download, in_campaign, rendered, wait
+from portal.works.views.base import bp, download, member_scope, render_page, wait
 
 
-def _file(act: Act, campaign_id: str, **which: Any) -> ResponseReturnValue:
+def _file(act: Actor, campaign_id: str, **which: Any) -> ResponseReturnValue:
     here = {"campaign_id": campaign_id, **which}
     found = db.read(changes.changes, act, **here)
     listed = () if found is None else found.listed
@@ -24,14 +24,14 @@ def _file(act: Act, campaign_id: str, **which: Any) -> ResponseReturnValue:
         return download(changes.written(listed, language()), "text/csv", "changes.csv")
     if request.method == "POST":
         return wait(db.run(changes.ask, act, **here))
-    return rendered("changes", act, campaign_id, changes=found)
+    return render_page("changes", act, campaign_id, changes=found)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/changes.csv", Permission.works_read, methods=("GET", "POST"))
 def own_changes(campaign_id: str) -> ResponseReturnValue:
     """How the acting member's list differs from what it has submitted."""
-    act = current_act()
-    return _file(act, **in_campaign(act, campaign_id))
+    act = current_actor()
+    return _file(act, **member_scope(act, campaign_id))
 
 
 @route(
@@ -42,4 +42,4 @@ def own_changes(campaign_id: str) -> ResponseReturnValue:
 )
 def submitted_changes(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
     """How a submission differs from the one before."""
-    return _file(current_act(), campaign_id, member_id=member_id, submission_id=submission_id)
+    return _file(current_actor(), campaign_id, member_id=member_id, submission_id=submission_id)

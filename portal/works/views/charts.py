@@ -5,28 +5,28 @@ from __future__ import annotations
 from flask_babel import gettext, ngettext
 
 from portal.lib.charts import bars
-from portal.lib.charts.shapes import Said
-from portal.web.components.charts import Shown, drawings, table
+from portal.lib.charts.shapes import ChartLabels
+from portal.web.components.charts import ChartFigure, drawings, table
 from portal.web.context import language
 from portal.works.fields.work import KIND_WORDS
 from portal.works.stats import WorksFigures
 
 
-def kinds_and_years(figures: WorksFigures) -> Shown:
+def kinds_and_years(figures: WorksFigures) -> ChartFigure:
     """Works by kind and year of first publication; the table has the same spans of years."""
     words = {kind: KIND_WORDS[kind].render(language()) for kind in figures.kinds}
     counts = {words[kind]: years for kind, years in figures.kinds.items()}
     unknown = gettext("year not known")
     bins, rows = bars.binned(counts)
     title = gettext("Works by kind and year")
-    said = Said(
+    said = ChartLabels(
         "works",
         title,
         ngettext("%(num)s work:", "%(num)s works:", figures.total)
         + " "
         + ", ".join(f"{label} {sum(row) + other}" for label, (row, other) in rows.items()),
     )
-    return Shown(
+    return ChartFigure(
         "works",
         title,
         drawings(lambda width: bars.years(counts, said=said, unknown=unknown, width=width)) if counts else (),

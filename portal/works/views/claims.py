@@ -10,38 +10,38 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Conflict, Invalid, NotFound, Problem, Refused
-from portal.core.i18n.messages import Sentence, say, say_n
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, NotFound, PortalError, ValidationError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.context import current_act
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
 from portal.works import service
-from portal.works.claim_rules import NOT_OURS, Own, State
+from portal.works.claim_rules import NOT_OURS, MemberClaimStatus, State
 from portal.works.dto import OwnClaim
 from portal.works.forms import ClaimForm, SettleForm
-from portal.works.views.base import bp, in_campaign, rendered
+from portal.works.views.base import bp, member_scope, render_page
 
 PAGE: Final = 50
 """Titles on one page."""
 
-STATE_WORDS: Final[dict[State, tuple[Sentence, str]]] = {
-    State.waits: (say("Open"), "wait"),
-    State.excess: (say("More than 100 %"), "bad"),
-    State.joint: (say("Jointly owned"), "good"),
-    State.single: (say("One owner"), "good"),
-    State.nobodys: (say("Given up by all"), "plain"),
+STATE_WORDS: Final[dict[State, tuple[LazyMessage, str]]] = {
+    State.waits: (msg("Open"), "wait"),
+    State.excess: (msg("More than 100 %"), "bad"),
+    State.joint: (msg("Jointly owned"), "good"),
+    State.single: (msg("One owner"), "good"),
+    State.nobodys: (msg("Given up by all"), "plain"),
 }
-OWN_WORDS: Final[dict[Own, tuple[Sentence, str]]] = {
-    Own.asked: (say("Waits for you"), "wait"),
-    Own.waits: (say("Answered, not settled yet"), "info"),
-    Own.excess: (say("More than 100 %"), "bad"),
-    Own.joint: (say("Jointly owned"), "good"),
-    Own.single: (say("Yours alone"), "good"),
-    Own.given_up: (say("You said: not ours"), "plain"),
-    Own.others: (say("Not listed under your company"), "plain"),
+OWN_WORDS: Final[dict[MemberClaimStatus, tuple[LazyMessage, str]]] = {
+    MemberClaimStatus.asked: (msg("Waits for you"), "wait"),
+    MemberClaimStatus.waits: (msg("Answered, not settled yet"), "info"),
+    MemberClaimStatus.excess: (msg("More than 100 %"), "bad"),
+    MemberClaimStatus.joint: (msg("Jointly owned"), "good"),
+    MemberClaimStatus.single: (msg("Yours alone"), "good"),
+    MemberClaimStatus.given_up: (msg("You said: not ours"), "plain"),
+    MemberClaimStatus.others: (msg("Not listed under your company"), "plain"),
 }
 _WORDS: Final[dict[str, Any]] = {
     "claim_states": STATE_WORDS,
@@ -53,12 +53,12 @@ One = TypeVar("One")
 @route(bp, "/campaigns/<campaign_id>/works/claims", Permission.claim_read)
 def claims(campaign_id: str) -> ResponseReturnValue:
     """Titles that stand in several lists: for staff all, for a member its own without the others' names."""
-    act = current_act()
+    act = current_actor()
     if act.is_staff:
         return _staff(act, campaign_id, SettleForm())
-    own = db.read(service.own_claims, act, **in_campaign(act, campaign_id))
+    own = db.read(service.own_claims, act, **member_scope(act, campaign_id))
     shown = _paged(sorted(own, key=lambda one: not one.asked))
-    return rendered("own_claims", act, campaign_id, **shown, **_WORDS)
+    return render_page("own_claims", act, campaign_id, **shown, **_WORDS)
 
 
 def _paged(found: Sequence[One]) -> dict[str, Any]:
@@ -74,29 +74,29 @@ def _paged(found: Sequence[One]) -> dict[str, Any]:
 @route(bp, "/campaigns/<campaign_id>/works/claims/mark", Permission.claim_mark, methods=("POST",))
 def mark(campaign_id: str) -> ResponseReturnValue:
     """Say the same of the chosen titles: that they are owned jointly, or that they are not the member's."""
-    act = current_act()
-    here = {**in_campaign(act, campaign_id), "keys": request.form.getlist("key")}
+    act = current_actor()
+    here = {**member_scope(act, campaign_id), "keys": request.form.getlist("key")}
     if request.form.get("do") == "none":
         number = db.run(service.answer_claims, act, **here, answer=NOT_OURS)
-        sentence = say_n(
+        sentence = msg_plural(
             "You have said that %(n)s title is not yours.",
             "You have said that %(n)s titles are not yours.",
             number,
         )
     else:
         number = db.run(service.mark_joint, act, **here)
-        sentence = say_n(
+        sentence = msg_plural(
             "You have said that %(n)s title is owned jointly.",
             "You have said that %(n)s titles are owned jointly.",
             number,
         )
-    return done(sentence, ".claims", campaign_id=campaign_id)
+    return flash_and_redirect(sentence, ".claims", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/claims/<claim_key>", Permission.claim_read)
 def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     """One title that another member lists too, and what the own company says of it."""
-    act = current_act()
+    act = current_actor()
     found = _own(act, campaign_id, claim_key)
     return _claim(act, campaign_id, found, ClaimForm(data=ClaimForm.of(found)).prepare())
 
@@ -106,56 +106,56 @@ def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
 )
 def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     """Say what the company has in a title, or that it is not its own."""
-    act, form = current_act(), ClaimForm().prepare()
+    act, form = current_actor(), ClaimForm().prepare()
     found = _own(act, campaign_id, claim_key)
     if not form.validate_on_submit():
         return _claim(act, campaign_id, found, form, status=422)
-    here = in_campaign(act, campaign_id)
+    here = member_scope(act, campaign_id)
     try:
         db.run(service.answer_claims, act, **here, keys=[claim_key], answer=form.answer(found.row))
     except Conflict as error:
         return _claim(act, campaign_id, found, form, error, error.status)
-    return done(say("Your answer is kept."), ".claims", campaign_id=campaign_id)
+    return flash_and_redirect(msg("Your answer is kept."), ".claims", campaign_id=campaign_id)
 
 
-def _own(act: Act, campaign_id: str, claim_key: str) -> OwnClaim:
-    own = db.read(service.own_claims, act, **in_campaign(act, campaign_id))
+def _own(act: Actor, campaign_id: str, claim_key: str) -> OwnClaim:
+    own = db.read(service.own_claims, act, **member_scope(act, campaign_id))
     found = next((one for one in own if one.key == claim_key), None)
     if found is None:
-        raise NotFound(say("This title does not stand in another member’s list any more."))
+        raise NotFound(msg("This title does not stand in another member’s list any more."))
     return found
 
 
 def _claim(
-    act: Act,
+    act: Actor,
     campaign_id: str,
     found: OwnClaim,
     form: ClaimForm,
-    refused: Refused | None = None,
+    refused: PortalError | None = None,
     status: int = 200,
 ) -> ResponseReturnValue:
-    return rendered(
+    return render_page(
         "claim", act, campaign_id, claim=found, form=form, problems=_problems(refused), **_WORDS
     ), status
 
 
-def _problems(refused: Refused | None) -> tuple[Problem, ...]:
-    if isinstance(refused, Invalid):
+def _problems(refused: PortalError | None) -> tuple[FieldError, ...]:
+    if isinstance(refused, ValidationError):
         return refused.problems
-    return () if refused is None else (Problem("", refused.sentence),)
+    return () if refused is None else (FieldError("", refused.sentence),)
 
 
 # --- staff ----------------------------------------------------------------------------------------
 
 
 def _staff(
-    act: Act, campaign_id: str, form: SettleForm, refused: Refused | None = None, status: int = 200
+    act: Actor, campaign_id: str, form: SettleForm, refused: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
     found = db.read(service.claims, act, campaign_id=campaign_id)
     shown = _paged(sorted(found, key=lambda one: one.settled))
     ids = {member_id for one in shown["claims"] for member_id in one.rows}
     names = db.read(lambda s, _a: members.member_names(s, ids), act)
-    return rendered(
+    return render_page(
         "claims", act, campaign_id, **shown, names=names, form=form, problems=_problems(refused), **_WORDS
     ), status
 
@@ -163,7 +163,7 @@ def _staff(
 @route(bp, "/campaigns/<campaign_id>/works/claims/settle", Permission.claim_settle, methods=("POST",))
 def settle(campaign_id: str) -> ResponseReturnValue:
     """Decide whose the chosen titles are, with a reason."""
-    form, act, keys = SettleForm(), current_act(), request.form.getlist("key")
+    form, act, keys = SettleForm(), current_actor(), request.form.getlist("key")
     if not form.validate_on_submit():
         return _staff(act, campaign_id, form, status=422)
     owners: dict[str, list[str]] = defaultdict(list)
@@ -172,10 +172,12 @@ def settle(campaign_id: str) -> ResponseReturnValue:
     given = {"reason": form.reason.data, "keys": keys, "owners": owners, "shown": dict(_pairs("shown"))}
     try:
         number = db.run(service.settle, act, campaign_id=campaign_id, **given)
-    except (Invalid, Conflict) as error:
+    except (ValidationError, Conflict) as error:
         return _staff(act, campaign_id, form, error, error.status)
-    sentence = say_n("It is decided whose %(n)s title is.", "It is decided whose %(n)s titles are.", number)
-    return done(sentence, ".claims", campaign_id=campaign_id)
+    sentence = msg_plural(
+        "It is decided whose %(n)s title is.", "It is decided whose %(n)s titles are.", number
+    )
+    return flash_and_redirect(sentence, ".claims", campaign_id=campaign_id)
 
 
 def _pairs(name: str) -> list[tuple[str, str]]:

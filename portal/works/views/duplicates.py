@@ -12,20 +12,20 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_act, language
-from portal.web.responses import done, done_for_now
+from portal.web.context import current_actor, language
+from portal.web.responses import done_for_now, flash_and_redirect
 from portal.works import service, tasks
 from portal.works.fields.columns import HEADINGS, Column
 from portal.works.fields.territories import name as territory
 from portal.works.fields.work import KIND_WORDS, LISTING_WORDS, RIGHT_WORDS, ROLE_WORDS, WorkRow, percent
 from portal.works.lists import duplicates
 from portal.works.matching.diff import COMPARED
-from portal.works.views.base import bp, in_campaign, rendered, wait
+from portal.works.views.base import bp, member_scope, render_page, wait
 
-_WORDS: Final[Mapping[str, Sentence]] = {
+_WORDS: Final[Mapping[str, LazyMessage]] = {
     str(value): word
     for words in (KIND_WORDS, LISTING_WORDS, ROLE_WORDS, RIGHT_WORDS)
     for value, word in words.items()
@@ -35,10 +35,10 @@ _WORDS: Final[Mapping[str, Sentence]] = {
 @route(bp, "/campaigns/<campaign_id>/works/doubles", Permission.works_read)
 def show_doubles(campaign_id: str) -> ResponseReturnValue:
     """Pairs of works that may be one, side by side with what differs."""
-    act = current_act()
-    here = in_campaign(act, campaign_id)
+    act = current_actor()
+    here = member_scope(act, campaign_id)
     found = db.read(duplicates.doubles, act, **here)
-    return rendered(
+    return render_page(
         "doubles",
         act,
         campaign_id,
@@ -51,8 +51,8 @@ def show_doubles(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/doubles", Permission.works_edit, methods=("POST",))
 def decide_double(campaign_id: str) -> ResponseReturnValue:
     """Say of two works that they are one, which makes them one row, or that they are two."""
-    act = current_act()
-    here = in_campaign(act, campaign_id)
+    act = current_actor()
+    here = member_scope(act, campaign_id)
     what: dict[str, Any] = {
         "first": _number("first"),
         "second": _number("second"),
@@ -61,14 +61,14 @@ def decide_double(campaign_id: str) -> ResponseReturnValue:
     do = request.form.get("do")
     if do == "ask":
         db.run(duplicates.keep_apart, act, **here, **what, apart=False)
-        return done(say("The pair is shown again."), ".show_doubles", campaign_id=campaign_id)
+        return flash_and_redirect(msg("The pair is shown again."), ".show_doubles", campaign_id=campaign_id)
     if do == "two":
         db.run(duplicates.keep_apart, act, **here, **what)
-        sentence, way_back = say("They stay two works."), url_for(".decide_double", campaign_id=campaign_id)
+        sentence, way_back = msg("They stay two works."), url_for(".decide_double", campaign_id=campaign_id)
         fields = {"first": what["first"], "second": what["second"], "version": what["shown"], "do": "ask"}
     else:
         db.run(duplicates.merge_rows, act, **here, **what)
-        sentence, way_back = say("The two are one work now."), url_for(".undo", campaign_id=campaign_id)
+        sentence, way_back = msg("The two are one work now."), url_for(".undo", campaign_id=campaign_id)
         fields = {"version": what["shown"] + 1}
     given = {name: str(value) for name, value in fields.items()}
     return done_for_now(sentence, way_back, given, ".show_doubles", campaign_id=campaign_id)
@@ -77,8 +77,8 @@ def decide_double(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/doubles/look", Permission.works_edit, methods=("POST",))
 def look_for_doubles(campaign_id: str) -> ResponseReturnValue:
     """Have a long list looked through by the worker."""
-    act = current_act()
-    return wait(db.run(tasks.ask_look, act, **in_campaign(act, campaign_id)))
+    act = current_actor()
+    return wait(db.run(tasks.ask_look, act, **member_scope(act, campaign_id)))
 
 
 def _number(field: str) -> int:
@@ -106,7 +106,7 @@ def said(name: str, value: Any, tag: str) -> str:
     if isinstance(value, tuple):
         return " · ".join(said(name, one, tag) for one in value)
     if isinstance(value, bool):
-        return (say("yes") if value else say("no")).render(tag)
+        return (msg("yes") if value else msg("no")).render(tag)
     if isinstance(value, Fraction):
         return percent(value)
     if isinstance(value, StrEnum):

@@ -8,16 +8,16 @@ from flask import request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.works import exports
 from portal.works.formats import spreadsheet
-from portal.works.views.base import bp, download, in_campaign, rendered, wait
+from portal.works.views.base import bp, download, member_scope, render_page, wait
 
 
-def _export(act: Act, kind: str, **what: Any) -> ResponseReturnValue:
+def _export(act: Actor, kind: str, **what: Any) -> ResponseReturnValue:
     """A small list at once; a large one is asked for (POST), and made by the worker."""
     if request.method == "POST":
         return wait(db.run(exports.ask_export, act, **what, kind=kind))
@@ -28,18 +28,23 @@ def _export(act: Act, kind: str, **what: Any) -> ResponseReturnValue:
     return download(data, exports.FORMATS[kind].mimetype, exports.file_name(what["submission_id"], kind))
 
 
-def _offer(act: Act, **what: Any) -> ResponseReturnValue:
+def _offer(act: Actor, **what: Any) -> ResponseReturnValue:
     """The page that says which files there are, and what each is for."""
     there = {"campaign_id": what["campaign_id"]}
     if what["submission_id"] is None:
         address, back = ".export", url_for(".show", **there)
     else:
         there = what
-        address, back = ".export_submission", url_for(
-            ".staff", campaign_id=what["campaign_id"], member_id=what["member_id"],
-            submission=what["submission_id"],
-        )  # fmt: skip
-    return rendered(
+        address, back = (
+            ".export_submission",
+            url_for(
+                ".staff",
+                campaign_id=what["campaign_id"],
+                member_id=what["member_id"],
+                submission=what["submission_id"],
+            ),
+        )
+    return render_page(
         "export",
         act,
         what["campaign_id"],
@@ -59,15 +64,15 @@ def template() -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/files", Permission.works_read)
 def files(campaign_id: str) -> ResponseReturnValue:
     """Which files there are of the acting member's list."""
-    act = current_act()
-    return _offer(act, **in_campaign(act, campaign_id), submission_id=None)
+    act = current_actor()
+    return _offer(act, **member_scope(act, campaign_id), submission_id=None)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/works.<kind>", Permission.works_read, methods=("GET", "POST"))
 def export(campaign_id: str, kind: str) -> ResponseReturnValue:
     """The acting member's list as a file of one kind."""
-    act = current_act()
-    return _export(act, kind, **in_campaign(act, campaign_id), submission_id=None)
+    act = current_actor()
+    return _export(act, kind, **member_scope(act, campaign_id), submission_id=None)
 
 
 @route(
@@ -78,7 +83,7 @@ def export(campaign_id: str, kind: str) -> ResponseReturnValue:
 def submission_files(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
     """Which files there are of a submission."""
     here = {"campaign_id": campaign_id, "member_id": member_id}
-    return _offer(current_act(), **here, submission_id=submission_id)
+    return _offer(current_actor(), **here, submission_id=submission_id)
 
 
 @route(
@@ -90,4 +95,4 @@ def submission_files(campaign_id: str, member_id: str, submission_id: str) -> Re
 def export_submission(campaign_id: str, member_id: str, submission_id: str, kind: str) -> ResponseReturnValue:
     """A submission as a file of one kind."""
     here = {"campaign_id": campaign_id, "member_id": member_id}
-    return _export(current_act(), kind, **here, submission_id=submission_id)
+    return _export(current_actor(), kind, **here, submission_id=submission_id)

@@ -9,18 +9,18 @@ from wtforms.validators import InputRequired, Length, Optional
 from wtforms.widgets import HiddenInput
 
 from portal import db
-from portal.core.actor import Act
-from portal.core.errors import Invalid, Problem, Stale
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.extras import READINGS
-from portal.core.i18n.messages import say_n
+from portal.core.i18n.messages import msg_plural
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_act
+from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.responses import done_for_now
 from portal.works import service
 from portal.works.lists import missing_readings
-from portal.works.views.base import bp, in_campaign, rendered
+from portal.works.views.base import bp, member_scope, render_page
 
 
 def _form(page: missing_readings.UnreadPage, version: int) -> Form:
@@ -38,13 +38,13 @@ def _form(page: missing_readings.UnreadPage, version: int) -> Form:
 @route(bp, "/campaigns/<campaign_id>/works/readings", Permission.works_edit, methods=("GET", "POST"))
 def readings(campaign_id: str) -> ResponseReturnValue:
     """Works without a reading, 50 at a time, each with a suggestion to be corrected or taken."""
-    act = current_act()
-    here, after = in_campaign(act, campaign_id), request.args.get("after", "")
+    act = current_actor()
+    here, after = member_scope(act, campaign_id), request.args.get("after", "")
     first = int(after) if after.isascii() and after.isdigit() and len(after) < 9 else 0
     found = db.read(missing_readings.without_reading, act, **here, after=first)
     version = db.read(service.works_list, act, **here).version
     form = _form(found, version)
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         fields = {one.number: form[f"work-{one.number}"] for one in found.works}
         # A suggestion that was not on the screen is not taken.
@@ -53,18 +53,18 @@ def readings(campaign_id: str) -> ResponseReturnValue:
             count = db.run(
                 missing_readings.give_readings, act, **here, given=given, shown=form["version"].data
             )
-        except Invalid as error:
+        except ValidationError as error:
             problems = tuple(
-                Problem(one.where and f"work-{one.where}", one.sentence) for one in error.problems
+                FieldError(one.where and f"work-{one.where}", one.sentence) for one in error.problems
             )
-        except Stale as error:  # what was typed stays, and can be sent for the list as it is now
-            problems = (Problem("", error.sentence),)
+        except StaleDataError as error:  # what was typed stays, and can be sent for the list as it is now
+            problems = (FieldError("", error.sentence),)
             form["version"].raw_data, form["version"].data = None, version
         else:
             return _done(count, act, campaign_id, first)
     onward = found.following and url_for(".readings", campaign_id=campaign_id, after=found.following)
     hint = None if READINGS.is_installed() else READINGS.install_hint
-    page = rendered(
+    page = render_page(
         "readings",
         act,
         campaign_id,
@@ -77,10 +77,10 @@ def readings(campaign_id: str) -> ResponseReturnValue:
     return page, 422 if form.errors or problems else 200
 
 
-def _done(count: int, act: Act, campaign_id: str, first: int) -> ResponseReturnValue:
+def _done(count: int, act: Actor, campaign_id: str, first: int) -> ResponseReturnValue:
     """To what is still missing, with the way back."""
-    said = say_n("%(n)s work has a reading now.", "%(n)s works have a reading now.", count)
-    view = db.read(service.works_list, act, **in_campaign(act, campaign_id))
+    said = msg_plural("%(n)s work has a reading now.", "%(n)s works have a reading now.", count)
+    view = db.read(service.works_list, act, **member_scope(act, campaign_id))
     undo = url_for(".undo", campaign_id=campaign_id)
     there = {"campaign_id": campaign_id, "after": first or None}
     return done_for_now(said, undo, {"version": str(view.version)}, ".readings", **there)

@@ -9,19 +9,19 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
-from portal.core.errors import Invalid, NotFound, Problem
-from portal.core.i18n.messages import say, say_n
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.components.table_view import listing
 from portal.web.components.tables import Slice
-from portal.web.context import current_act
-from portal.web.responses import done
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
 from portal.works import filters, service
 from portal.works.forms import RemarkForm, ReturnForm
-from portal.works.views.base import bp, in_campaign, rendered
+from portal.works.views.base import bp, member_scope, render_page
 
 UNDER_REVIEW: Final = frozenset({service.ListState.submitted, service.ListState.accepted})
 """States of a list in which staff can say something to its works."""
@@ -34,9 +34,13 @@ def staff(campaign_id: str, member_id: str) -> ResponseReturnValue:
 
 
 def _review(
-    campaign_id: str, member_id: str, form: ReturnForm, status: int = 200, problems: tuple[Problem, ...] = ()
+    campaign_id: str,
+    member_id: str,
+    form: ReturnForm,
+    status: int = 200,
+    problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
-    act = current_act()
+    act = current_actor()
     here: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
     view = db.read(service.works_list, act, **here)
     history = db.read(service.history, act, **here)
@@ -46,14 +50,23 @@ def _review(
         raise NotFound
     shown = _shown(act, here, chosen) if chosen is not None else {"table": listing(filters.WORKS)}
     names = db.read(lambda s, _a: members.member_names(s, [member_id]), act).get(member_id)
-    page = rendered(
-        "staff", act, campaign_id, list=view, history=history, chosen=chosen, names=names, form=form,
-        problems=problems, member_id=member_id, **shown,
-    )  # fmt: skip
+    page = render_page(
+        "staff",
+        act,
+        campaign_id,
+        list=view,
+        history=history,
+        chosen=chosen,
+        names=names,
+        form=form,
+        problems=problems,
+        member_id=member_id,
+        **shown,
+    )
     return page, status
 
 
-def _shown(act: Act, here: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
+def _shown(act: Actor, here: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
     """What a page needs to show one submission: its works, the remarks, what has changed."""
     here = {**here, "submission_id": chosen.id}
     remarks, earlier = db.read(service.remarks_at, act, **here)
@@ -74,9 +87,9 @@ def _shown(act: Act, here: dict[str, Any], chosen: service.SubmissionView) -> di
 @route(bp, "/campaigns/<campaign_id>/works/rows/<int:number>/all", Permission.works_read)
 def own_work(campaign_id: str, number: int) -> ResponseReturnValue:
     """One work of the acting member's own list, with all that is said of it."""
-    act = current_act()
-    one = db.read(service.get_row, act, **in_campaign(act, campaign_id), number=number)
-    return rendered("work", act, campaign_id, one=one, chosen=None)
+    act = current_actor()
+    one = db.read(service.get_row, act, **member_scope(act, campaign_id), number=number)
+    return render_page("work", act, campaign_id, one=one, chosen=None)
 
 
 _WORK = "/campaigns/<campaign_id>/works/members/<member_id>/submissions/<submission_id>/works/<int:number>"
@@ -90,20 +103,26 @@ def submitted_work(campaign_id: str, member_id: str, submission_id: str, number:
 
 
 def _work(
-    here: dict[str, str], submission_id: str, number: int, problems: tuple[Problem, ...] = ()
+    here: dict[str, str], submission_id: str, number: int, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    act, which = current_act(), {**here, "submission_id": submission_id}
+    act, which = current_actor(), {**here, "submission_id": submission_id}
     one = db.read(service.submitted_work, act, **which, number=number)
     remarks, earlier = db.read(service.remarks_at, act, **which)
     history = db.read(service.history, act, **here)
     remark = remarks.get(number)
-    page = rendered(
-        "work", act, here["campaign_id"], one=one, member_id=here["member_id"], remark=remark,
-        problems=problems, chosen=next(view for view in history if view.id == submission_id),
+    page = render_page(
+        "work",
+        act,
+        here["campaign_id"],
+        one=one,
+        member_id=here["member_id"],
+        remark=remark,
+        problems=problems,
+        chosen=next(view for view in history if view.id == submission_id),
         answer=next((was for was in earlier if was.place == number), None),
         form=RemarkForm(data={"text": remark.text if remark else ""}),
         reviewed=history[0].id == submission_id and history[0].state in UNDER_REVIEW,
-    )  # fmt: skip
+    )
     return page, 422 if problems else 200
 
 
@@ -112,14 +131,14 @@ def remark(campaign_id: str, member_id: str, submission_id: str, number: int) ->
     """Say something to one work; the member reads it when the list is returned."""
     here, text = {"campaign_id": campaign_id, "member_id": member_id}, request.form.get("text", "")
     try:
-        db.run(service.remark, current_act(), **here, submission_id=submission_id, number=number, text=text)
-    except Invalid as error:
+        db.run(service.remark, current_actor(), **here, submission_id=submission_id, number=number, text=text)
+    except ValidationError as error:
         return _work(here, submission_id, number, error.problems)
     if text.strip():
-        return done(
-            say("The remark is kept. The member reads it when you return the list."), ".staff", **here
+        return flash_and_redirect(
+            msg("The remark is kept. The member reads it when you return the list."), ".staff", **here
         )
-    return done(say("There is no remark at this work any more."), ".staff", **here)
+    return flash_and_redirect(msg("There is no remark at this work any more."), ".staff", **here)
 
 
 @route(
@@ -131,18 +150,20 @@ def remark(campaign_id: str, member_id: str, submission_id: str, number: int) ->
 def accept(campaign_id: str, member_id: str) -> ResponseReturnValue:
     """Accept the submission that was on the screen."""
     here = {"campaign_id": campaign_id, "member_id": member_id}
-    db.run(service.accept, current_act(), **here, submission_id=request.form.get("submission", ""))
-    return done(say("The works list is accepted."), ".staff", **here)
+    db.run(service.accept, current_actor(), **here, submission_id=request.form.get("submission", ""))
+    return flash_and_redirect(msg("The works list is accepted."), ".staff", **here)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/accept", Permission.works_accept, methods=("POST",))
 def accept_several(campaign_id: str) -> ResponseReturnValue:
     """Accept the lists that were chosen, as they were on the screen."""
-    db.read(campaigns.get, current_act(), campaign_id)
+    db.read(campaigns.get, current_actor(), campaign_id)
     chosen = request.form.getlist("submission")
-    number = db.run(service.accept_several, current_act(), campaign_id=campaign_id, submission_ids=chosen)
-    sentence = say_n("%(n)s works list is accepted.", "%(n)s works lists are accepted.", number)
-    return done(sentence if number else say("Choose at least one list."), ".show", campaign_id=campaign_id)
+    number = db.run(service.accept_several, current_actor(), campaign_id=campaign_id, submission_ids=chosen)
+    sentence = msg_plural("%(n)s works list is accepted.", "%(n)s works lists are accepted.", number)
+    return flash_and_redirect(
+        sentence if number else msg("Choose at least one list."), ".show", campaign_id=campaign_id
+    )
 
 
 @route(
@@ -158,7 +179,7 @@ def return_(campaign_id: str, member_id: str) -> ResponseReturnValue:
         return _review(campaign_id, member_id, form, 422)
     submission_id, reason = request.form.get("submission", ""), form.reason.data or ""
     try:
-        db.run(service.return_, current_act(), **here, submission_id=submission_id, reason=reason)
-    except Invalid as error:
+        db.run(service.return_, current_actor(), **here, submission_id=submission_id, reason=reason)
+    except ValidationError as error:
         return _review(campaign_id, member_id, form, 422, error.problems)
-    return done(say("The works list is returned; the member gets a message."), ".staff", **here)
+    return flash_and_redirect(msg("The works list is returned; the member gets a message."), ".staff", **here)

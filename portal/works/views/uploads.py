@@ -13,29 +13,33 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
-from portal.core.errors import Invalid, Problem
-from portal.core.i18n.messages import say, say_n
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.web.access import route
-from portal.web.context import current_act, language
+from portal.web.context import current_actor, language
 from portal.web.parameters import name_sent
-from portal.web.responses import done
+from portal.web.responses import flash_and_redirect
 from portal.works import service, tasks
 from portal.works.dto import Preview
-from portal.works.fields.columns import Column, plain
+from portal.works.fields.columns import Column, normalize_header
 from portal.works.formats import error_report, spreadsheet
-from portal.works.formats.spreadsheet import How, ReadError, ReadResult, Wanted
+from portal.works.formats.spreadsheet import ReadError, ReadOptions, ReadResult, Wanted
 from portal.works.forms import ConfirmForm, PasteForm, UploadForm
 from portal.works.lists import uploads
-from portal.works.views.base import COLUMN_WORDS, bp, download, in_campaign, passing, rendered, wait
+from portal.works.views.base import COLUMN_WORDS, bp, download, member_scope, passing, render_page, wait
 from portal.works.views.lists import done_undoably, list_page
 
-SEPARATORS: Final = {",": say("comma"), ";": say("semicolon"), "\t": say("tab")}
+SEPARATORS: Final = {",": msg("comma"), ";": msg("semicolon"), "\t": msg("tab")}
 ENCODINGS: Final = {
-    "utf-8": "UTF-8", "cp932": "Shift_JIS (Windows)", "euc_jp": "EUC-JP", "utf-16-le": "UTF-16 LE",
-    "utf-16-be": "UTF-16 BE", "cp1252": "Windows-1252",
-}  # fmt: skip
+    "utf-8": "UTF-8",
+    "cp932": "Shift_JIS (Windows)",
+    "euc_jp": "EUC-JP",
+    "utf-16-le": "UTF-16 LE",
+    "utf-16-be": "UTF-16 BE",
+    "cp1252": "Windows-1252",
+}
 SHOWN: Final = 50
 """Problems that the preview shows; a file has them all."""
 EXAMPLES: Final = 3
@@ -49,7 +53,7 @@ TOP: Final = spreadsheet.TOP
 @route(bp, "/campaigns/<campaign_id>/works/upload", Permission.works_upload, methods=("POST",))
 def upload(campaign_id: str) -> ResponseReturnValue:
     """Read a file, a large one by the worker; the list stays as it is until the preview is confirmed."""
-    act, form = current_act(), UploadForm()
+    act, form = current_actor(), UploadForm()
     if not form.validate_on_submit():
         return list_page(act, campaign_id, form, status=422)
     data = form.file.data.read(spreadsheet.MAX_BYTES + 1)
@@ -63,20 +67,20 @@ def upload(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/paste", Permission.works_upload, methods=("GET", "POST"))
 def paste(campaign_id: str) -> ResponseReturnValue:
     """Take a table that was copied in a spreadsheet, as if it were a file."""
-    act, form = current_act(), PasteForm()
+    act, form = current_actor(), PasteForm()
     refused = None
     if form.validate_on_submit():
         try:
             return _given(act, campaign_id, gettext("pasted table"), form.table.data.encode())
         except ReadError as error:
             refused = error
-    page = rendered("paste", act, campaign_id, form=form, refused=refused)
+    page = render_page("paste", act, campaign_id, form=form, refused=refused)
     return page, 422 if form.errors or refused else 200
 
 
-def _given(act: Act, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
+def _given(act: Actor, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
     """To the preview of what was read, or to where one sees the worker read it. Raises `ReadError`."""
-    here = in_campaign(act, campaign_id)
+    here = member_scope(act, campaign_id)
     # Asked first, so that nobody who may not upload makes us read a file; and read outside of a
     # transaction, because that can take seconds.
     db.read(lambda s, _a: campaigns.require_joined(s, **here), act)
@@ -88,9 +92,9 @@ def _given(act: Act, campaign_id: str, name: str, data: bytes) -> ResponseReturn
     return _kept(act, campaign_id, name, data, result)
 
 
-def _kept(act: Act, campaign_id: str, name: str, data: bytes, result: ReadResult) -> ResponseReturnValue:
+def _kept(act: Actor, campaign_id: str, name: str, data: bytes, result: ReadResult) -> ResponseReturnValue:
     """To the preview; what was read is compared with the list before anybody has to wait for it."""
-    here = in_campaign(act, campaign_id)
+    here = member_scope(act, campaign_id)
     compared = db.read(uploads.compare, act, **here, result=result)
     db.run(service.keep_upload, act, **here, file_name=name, data=data, result=result, compared=compared)
     return _to_preview(campaign_id)
@@ -106,17 +110,23 @@ def _to_preview(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/preview", Permission.works_upload)
 def preview(campaign_id: str) -> ResponseReturnValue:
     """What confirming the file would do, and how it was read."""
-    return _preview(current_act(), campaign_id)
+    return _preview(current_actor(), campaign_id)
 
 
-def _preview(act: Act, campaign_id: str, problems: tuple[Problem, ...] = ()) -> ResponseReturnValue:
-    here = in_campaign(act, campaign_id)
+def _preview(act: Actor, campaign_id: str, problems: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
+    here = member_scope(act, campaign_id)
     found = db.read(service.preview, act, **here, most=SHOWN)
-    page = rendered(
-        "preview", act, campaign_id, preview=found, form=ConfirmForm(data={"shown": found.upload.id}),
-        list=db.read(service.works_list, act, **here), problems=problems, most_to_mend=spreadsheet.MAX_UNREAD,
+    page = render_page(
+        "preview",
+        act,
+        campaign_id,
+        preview=found,
+        form=ConfirmForm(data={"shown": found.upload.id}),
+        list=db.read(service.works_list, act, **here),
+        problems=problems,
+        most_to_mend=spreadsheet.MAX_UNREAD,
         **_choices(found),
-    )  # fmt: skip
+    )
     return page, 422 if problems else 200
 
 
@@ -129,13 +139,13 @@ def _choices(found: Preview) -> dict[str, Any]:
         "encodings": list({encoding: encoding, **ENCODINGS}.items()),
         "separators": list(SEPARATORS.items()),
         "heads": [
-            ("-1", say("no row: there are none")),
+            ("-1", msg("no row: there are none")),
             *(
                 (str(n), f"{n + 1}: " + " · ".join([cell for cell in row if cell][:3]))
                 for n, row in enumerate(found.top)
             ),
         ],
-        "held": [("", say("not read")), *((column.value, COLUMN_WORDS[column]) for column in Column)],
+        "held": [("", msg("not read")), *((column.value, COLUMN_WORDS[column]) for column in Column)],
         "examples": [[row[n] for row in below if row[n]][:EXAMPLES] for n in range(len(found.mapping.names))],
     }
 
@@ -143,14 +153,14 @@ def _choices(found: Preview) -> dict[str, Any]:
 @route(bp, "/campaigns/<campaign_id>/works/read", Permission.works_upload, methods=("POST",))
 def read_again(campaign_id: str) -> ResponseReturnValue:
     """Read the waiting file as the person says; what is said of columns is remembered for the next file."""
-    act, form = current_act(), ConfirmForm()
-    here = in_campaign(act, campaign_id)
+    act, form = current_actor(), ConfirmForm()
+    here = member_scope(act, campaign_id)
     found = db.read(service.preview, act, **here)
     if not form.validate_on_submit() or form.shown.data != found.upload.id:
         return _to_preview(campaign_id)
     try:
         wanted = _wanted(found, request.form)
-    except Invalid as error:
+    except ValidationError as error:
         return _preview(act, campaign_id, error.problems)
     said = {}
     if wanted.columns is not None:
@@ -159,32 +169,34 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
 
 
 def _read(
-    act: Act, campaign_id: str, wanted: Wanted, said: Mapping[str, Column | None]
+    act: Actor, campaign_id: str, wanted: Wanted, said: Mapping[str, Column | None]
 ) -> ResponseReturnValue:
     """Read the file again; what was *said* of its columns is kept with that reading, or not at all."""
-    here = in_campaign(act, campaign_id)
+    here = member_scope(act, campaign_id)
     upload, data = db.read(service.file_of, act, **here)
 
-    def with_columns(session: Session, act: Act, /, use_case: Callable[..., Any], **more: Any) -> Any:
+    def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **more: Any) -> Any:
         service.remember(session, act, member_id=here["member_id"], said=said)
         return use_case(session, act, **here, file_name=upload.file_name, **more)
 
     if data is None:
         return wait(db.run(with_columns, act, tasks.ask_read, given=upload.file_digest, wanted=wanted))
     known = dict(db.read(service.remembered, act, member_id=here["member_id"]))
-    known |= {plain(name): column for name, column in said.items() if plain(name)}
+    known |= {normalize_header(name): column for name, column in said.items() if normalize_header(name)}
     try:
         result = spreadsheet.read(data, wanted=replace(wanted, remembered=known))
     except ReadError as error:
-        return _preview(act, campaign_id, (Problem("", error.sentence),))
+        return _preview(act, campaign_id, (FieldError("", error.sentence),))
     compared = db.read(uploads.compare, act, **here, result=result)
     db.run(with_columns, act, service.keep_upload, data=data, result=result, compared=compared)
     return _to_preview(campaign_id)
 
 
 def _wanted(found: Preview, given: Mapping[str, str]) -> Wanted:
-    """How the file is to be read. Raises `Invalid` where two columns are said to hold the same."""
-    how = How(*(given.get(name, getattr(found.how, name)) for name in ("encoding", "separator", "sheet")))
+    """How the file is to be read. Raises `ValidationError` where two columns are said to hold the same."""
+    how = ReadOptions(
+        *(given.get(name, getattr(found.how, name)) for name in ("encoding", "separator", "sheet"))
+    )
     head = int(given["head"]) if given.get("head") in _HEADS else found.mapping.row
     if how != found.how or head != found.mapping.row:
         return Wanted(how, head if how == found.how else None)  # the columns may be others now
@@ -195,14 +207,14 @@ def _wanted(found: Preview, given: Mapping[str, str]) -> Wanted:
         column = Column(holds) if holds in set(Column) else None
         if column is not None and column in columns.values():
             problems.append(
-                Problem(
+                FieldError(
                     f"column-{place}",
-                    say("Two columns are said to hold “%(what)s”.", what=COLUMN_WORDS[column]),
+                    msg("Two columns are said to hold “%(what)s”.", what=COLUMN_WORDS[column]),
                 )
             )
         columns[place] = column
     if problems:
-        raise Invalid(problems)
+        raise ValidationError(problems)
     return Wanted(how, head, columns)
 
 
@@ -212,8 +224,8 @@ _HEADS: Final = frozenset(str(number) for number in range(-1, TOP))
 @route(bp, "/campaigns/<campaign_id>/works/remarks", Permission.works_upload, methods=("GET", "POST"))
 def remarks(campaign_id: str) -> ResponseReturnValue:
     """The same file with a column more, which says what is wrong in each row; a large one by the worker."""
-    act = current_act()
-    here = in_campaign(act, campaign_id)
+    act = current_actor()
+    here = member_scope(act, campaign_id)
     if request.method == "POST":
         return wait(db.run(tasks.ask_remarks, act, **here))
     found = db.read(service.preview, act, **here)
@@ -230,18 +242,20 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/confirm", Permission.works_upload, methods=("POST",))
 def confirm(campaign_id: str) -> ResponseReturnValue:
     """Put the read works into the list, instead of what is there or besides; or throw the file away."""
-    act, form = current_act(), ConfirmForm()
-    here, what = in_campaign(act, campaign_id), request.form.get("do", "")
+    act, form = current_actor(), ConfirmForm()
+    here, what = member_scope(act, campaign_id), request.form.get("do", "")
     if what == "discard":
         db.run(service.discard_upload, act, **here)
-        return done(say("The file is thrown away; your list is as it was."), ".show", campaign_id=campaign_id)
+        return flash_and_redirect(
+            msg("The file is thrown away; your list is as it was."), ".show", campaign_id=campaign_id
+        )
     if not form.validate_on_submit() or what not in {"replace", "add"}:
         return _to_preview(campaign_id)
     shown, add = form.shown.data, what == "add"
     if (errand_id := db.run(tasks.ask_confirm, act, **here, shown=shown, add=add)) is not None:
         return wait(errand_id)
     number = db.run(service.confirm_upload, act, **here, shown=shown, add=add)
-    sentence = say_n("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
+    sentence = msg_plural("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
     if add:
-        sentence = say_n("%(n)s work is new or changed.", "%(n)s works are new or changed.", number)
+        sentence = msg_plural("%(n)s work is new or changed.", "%(n)s works are new or changed.", number)
     return done_undoably(sentence, act, campaign_id)

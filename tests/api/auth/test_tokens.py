@@ -11,8 +11,8 @@ from portal.api.auth import tokens
 from portal.api.auth.tokens import TokenNeeded
 from portal.api.rest.scopes import Scope
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import Proof, about_of, about_typed, require
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded
+from portal.core.actor import StepUpProof, about_typed, require_permission, step_up_binding
+from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, ValidationError
 from portal.core.permissions import MEMBER_ROLES, POLICY, STAFF_ROLES, Permission, Role
 from portal.identity.people import activity
 from portal.members import service as members
@@ -30,10 +30,10 @@ def used(secret: str, **later: float) -> tokens.Caller:
 
 def test_a_token_does_nothing_that_binds(database):
     act = used(token(colleague(*STAFF_ROLES)).secret).act
-    require(act, Permission.member_edit)
+    require_permission(act, Permission.member_edit)
     for permission in (one for one, rule in POLICY.items() if rule.proof):
         with pytest.raises((Forbidden, ProofNeeded)):
-            require(act, permission)
+            require_permission(act, permission)
 
 
 @pytest.mark.asvs("10.3.2")
@@ -134,12 +134,13 @@ def test_what_is_not_made(database):
         {"valid_for": timedelta(days=367)},
         {"scopes": []},
     ):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             token(act, **wrong)
     with pytest.raises(Forbidden):
         token(make_act(*MEMBER_ROLES, member_id="m"))
     for_the_log = replace(
-        act, proof=Proof(Permission.token_manage, about_typed(about_of("new"), ["log:read"]), act.at)
+        act,
+        proof=StepUpProof(Permission.token_manage, about_typed(step_up_binding("new"), ["log:read"]), act.at),
     )
     assert token(for_the_log, scopes=[Scope.log_read])
     with pytest.raises(ProofNeeded):

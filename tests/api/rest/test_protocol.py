@@ -10,7 +10,7 @@ from portal import db
 from portal.api.rest import idempotency
 from portal.api.rest.schemas import IfMatch
 from portal.api.v1 import OPERATIONS
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.members import service as members
 from tests.api.scenario import address, brief, column, now, program, things, token
 
@@ -126,7 +126,7 @@ def test_a_key_is_of_one_token_one_request_and_one_day(portal, api):
     )
     assert program(portal).post(MEMBERS, json=MEMBER, headers=key).json["id"] != first
     for hours, is_kept in ((23, True), (25, False)):
-        later = system_act(now().at + timedelta(hours=hours))
+        later = system_actor(now().at + timedelta(hours=hours))
         assert db.read(idempotency.is_past, later) != is_kept
         db.run(idempotency.sweep, later)
         assert (api.post(MEMBERS, json=MEMBER, headers=key).json["id"] == first) == is_kept

@@ -20,7 +20,7 @@ from portal.api.models import WebhookAttempt
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
 from portal.audit import log
-from portal.core.actor import Act, Proof, system_act
+from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.errors import Conflict, Forbidden, ProofNeeded
 from portal.core.permissions import Role
 from portal.jobs.models import Job
@@ -31,7 +31,7 @@ from tests.conftest import ROOT, make_act
 from tests.lib.test_http_client import resolves_to
 
 KEY = "k" * 32
-SYSTEM = system_act(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))
+SYSTEM = system_actor(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))
 
 
 class Receiver(ThreadingHTTPServer):
@@ -85,11 +85,11 @@ def accepts(secret: str, headers: dict[str, str], body: bytes, now: datetime) ->
     return any(hmac.compare_digest(f"v1,{good}", given) for given in headers["webhook-signature"].split(" "))
 
 
-def act_of(role: Role = Role.administrator, **kw) -> Act:
+def act_of(role: Role = Role.administrator, **kw) -> Actor:
     return make_act(role, at=SYSTEM.at, **kw)
 
 
-def person_row(session, act: Act) -> None:
+def person_row(session, act: Actor) -> None:
     """The person behind the act, as the foreign key wants it."""
     insert(session, "person", id=act.person_id)
 
@@ -100,7 +100,7 @@ def registered(url: str, *kinds: str) -> str:
     return db.run(webhooks.register, admin, url=url, kinds=kinds, secret_key=KEY, loopback=True)
 
 
-def write(session, act: Act, *, kind: str = "letters:letter:issued") -> None:
+def write(session, act: Actor, *, kind: str = "letters:letter:issued") -> None:
     log.append(session, act, kind, "abc", {"reference": "FCA-2026-0001", "名": "髙橋"})
 
 
@@ -237,7 +237,9 @@ def test_who_may_register(database) -> None:
     with pytest.raises(Forbidden):
         db.run(webhooks.register, act_of(Role.case_manager), **call)
     with pytest.raises(ProofNeeded):
-        db.run(webhooks.register, act_of(proof=Proof(None, "", SYSTEM.at - timedelta(minutes=6))), **call)
+        db.run(
+            webhooks.register, act_of(proof=StepUpProof(None, "", SYSTEM.at - timedelta(minutes=6))), **call
+        )
 
 
 def test_three_days_of_tries_then_a_replay(database, receiver) -> None:
@@ -273,7 +275,7 @@ def called(receiver: Receiver, **ago: float) -> tuple[dict[str, str], bytes]:
     """The call for a new entry, made so long ago."""
     db.run(write, SYSTEM)
     db.run(delivery.queue_calls, SYSTEM)
-    delivery.deliverer(KEY, loopback=True)(system_act(now().at - timedelta(**ago)), jobs()[-1])
+    delivery.deliverer(KEY, loopback=True)(system_actor(now().at - timedelta(**ago)), jobs()[-1])
     headers, body = receiver.calls[-1]
     return {name: value for name, value in headers.items() if name.startswith("webhook-")}, body
 
@@ -307,7 +309,7 @@ def test_the_sample_receiver_takes_ours_once_and_nothing_altered_or_stale(
     ("hours", "at_once", "both"), [(23, False, True), (25, False, False), (0, True, False)]
 )
 def test_the_old_secret_signs_for_a_day(database, receiver, hours, at_once, both) -> None:
-    old, then = registered(receiver.url, "letters:"), system_act(now().at - timedelta(hours=hours))
+    old, then = registered(receiver.url, "letters:"), system_actor(now().at - timedelta(hours=hours))
     (endpoint,) = db.read(webhooks.endpoints, then)
     new = db.run(webhooks.rotate, then, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once)
     headers, body = called(receiver)

@@ -13,7 +13,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence.escalation import mandates
@@ -42,7 +42,9 @@ _MEMBERS = (
 
 
 def _read(query: Callable[..., Any], **what: Any) -> Any:
-    return db.read(lambda session, act: query(session, act, **what), system_act(datetime.now().astimezone()))
+    return db.read(
+        lambda session, act: query(session, act, **what), system_actor(datetime.now().astimezone())
+    )
 
 
 def _now() -> str:
@@ -107,7 +109,7 @@ def _sign(made: World, name: str = "round_id") -> Body:
     round_, own = _round(made, name), made.things["own"]
     given = db.read(
         lambda session, _act: works.latest_submission(session, own["campaign_id"], own["member_id"]),
-        system_act(datetime.now().astimezone()),
+        system_actor(datetime.now().astimezone()),
     )
     shown = {
         "revision": round_.revision_digest, "submission": given.digest if given else "",
@@ -136,8 +138,8 @@ def _confirm_heard(made: World) -> Body:
 
 def _lift(made: World) -> Body:
     stand = db.read(
-        lambda session, act: signoffs.standing(session, made.things["own"]["round_id"], act.at),
-        system_act(datetime.now().astimezone()),
+        lambda session, act: signoffs.current_signoffs(session, made.things["own"]["round_id"], act.at),
+        system_actor(datetime.now().astimezone()),
     )
     mine = next(
         one

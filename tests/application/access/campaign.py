@@ -14,8 +14,8 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.api.webhooks import service as webhooks
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, Proof, system_act
-from portal.core.i18n.messages import say
+from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
@@ -59,7 +59,7 @@ class Played:
     of: dict[str, dict[str, str]] = field(default_factory=dict)
 
 
-def played(app: Flask, staff: Act, acts: list[Act], facts: briefs.Brief) -> Played:
+def played(app: Flask, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> Played:
     """A campaign of the members of *acts*, with letters in every state."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     made = Played()
@@ -87,7 +87,7 @@ def played(app: Flask, staff: Act, acts: list[Act], facts: briefs.Brief) -> Play
     return made
 
 
-def _other_campaigns(made: Played, staff: Act, acts: list[Act], facts: briefs.Brief) -> None:
+def _other_campaigns(made: Played, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> None:
     """More of the same members: one whose works lists are being written, one where rows of them wait to be
     mended, one to which they are asked only."""
     ids = [one.member_id or "" for one in acts]
@@ -109,7 +109,7 @@ def _other_campaigns(made: Played, staff: Act, acts: list[Act], facts: briefs.Br
                 db.run(works.delete_row, fresh(act), **here, number=2, shown=version)
 
 
-def _to_mend(act: Act, campaign_id: str) -> None:
+def _to_mend(act: Actor, campaign_id: str) -> None:
     here = {"campaign_id": campaign_id, "member_id": act.member_id}
     db.run(campaigns.answer, act, **here, join=True)
     data = (WORKS.format(n=1) + "雲の駅,,映画,20x1\n").encode()
@@ -117,10 +117,10 @@ def _to_mend(act: Act, campaign_id: str) -> None:
     db.run(works.confirm_upload, act, **here, shown=kept.id)
 
 
-def fresh(act: Act) -> Act:
+def fresh(act: Actor) -> Actor:
     """The same, now."""
     at = datetime.now(UTC)
-    return replace(act, at=at, proof=Proof(None, "", at))
+    return replace(act, at=at, proof=StepUpProof(None, "", at))
 
 
 def _first(table: str, **where: Any) -> str:
@@ -130,11 +130,11 @@ def _first(table: str, **where: Any) -> str:
         return str(session.scalars(query.order_by(columns.id)).first())
 
 
-def _publish(staff: Act, campaign_id: str, facts: briefs.Brief) -> drafting.RevisionView:
+def _publish(staff: Actor, campaign_id: str, facts: briefs.Brief) -> drafting.RevisionView:
     return scenario.publish_draft(staff, campaign_id, facts, "First.")
 
 
-def _drafting(made: Played, staff: Act, campaign_id: str, facts: briefs.Brief) -> None:
+def _drafting(made: Played, staff: Actor, campaign_id: str, facts: briefs.Brief) -> None:
     """A letter that has two revisions, and no vote."""
     first = _publish(staff, campaign_id, facts)
     _change(staff, first.letter_id, "Soon.")
@@ -156,7 +156,7 @@ def _drafting(made: Played, staff: Act, campaign_id: str, facts: briefs.Brief) -
     }
 
 
-def _discussed(made: Played, staff: Act, acts: list[Act]) -> None:
+def _discussed(made: Played, staff: Actor, acts: list[Actor]) -> None:
     """Each member comments on a passage of that letter and proposes other words, for staff and for others."""
     campaign_id, revision_id = made.shared["campaign_id"], made.shared["revision_id"]
     db.run(
@@ -193,7 +193,7 @@ def _discussed(made: Played, staff: Act, acts: list[Act]) -> None:
         things["resolved_comment_id"] = done.id
 
 
-def _change(staff: Act, letter_id: str, more: str) -> None:
+def _change(staff: Actor, letter_id: str, more: str) -> None:
     """A sentence more in the longest paragraph of each language."""
     copy = db.read(drafting.working_copy, staff, letter_id=letter_id)
     longest = {code: max(one.text.splitlines(), key=len) for code, one in copy.items()}
@@ -204,12 +204,12 @@ def _change(staff: Act, letter_id: str, more: str) -> None:
     db.run(drafting.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
 
 
-def _open(staff: Act, letter_id: str) -> signoffs.RoundView:
+def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:
     deadline = datetime.now(UTC) + timedelta(days=14)
     return db.run(signoffs.open_round, staff, letter_id=letter_id, rule="1", deadline=deadline)
 
 
-def _sign(act: Act, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
+def _sign(act: Actor, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
     ballot = db.read(signoffs.ballot, act, round_id=round_id)
     db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
     return db.run(
@@ -218,7 +218,7 @@ def _sign(act: Act, round_id: str, decision: str, **more: Any) -> signoffs.Recei
     )  # fmt: skip
 
 
-def _voting(made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> None:
+def _voting(made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
     """A letter that is voted on; every member has approved it with a reservation."""
     revision = _publish(staff, campaign_id, facts)
     round_ = _open(staff, revision.letter_id)
@@ -237,7 +237,7 @@ def _voting(made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: 
 
 
 def _heard(
-    made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief, house: Any
+    made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, house: Any
 ) -> None:
     """Two letters that are voted on: of one, staff has recorded every answer; of the other, they wait."""
     colleague = scenario.acting(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
@@ -258,7 +258,7 @@ def _heard(
                 db.run(offline.confirm, fresh(colleague), heard_id=entered.id, shown=entered.digest)
 
 
-def _corrected(made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> None:
+def _corrected(made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
     """A vote whose text was corrected; each member may still object, and another correction waits."""
     revision = _publish(staff, campaign_id, facts)
     round_ = _open(staff, revision.letter_id)
@@ -281,12 +281,12 @@ def _corrected(made: Played, staff: Act, acts: list[Act], campaign_id: str, fact
 
 def corrected_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
     """The text of a vote with a comma more in its longest English paragraph that is no demand."""
-    texts = db.read(lambda session, _act: editable(session, view.revision_id), system_act(view.opened_at))
+    texts = db.read(lambda session, _act: editable(session, view.revision_id), system_actor(view.opened_at))
     found = max((one for one in texts["en"].splitlines() if one[:1].isalpha()), key=len)
     return {"en": texts["en"].replace(found, found.replace(" ", ", ", len(reason) // 8), 1)}
 
 
-def _decided(staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> signoffs.RoundView:
+def _decided(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> signoffs.RoundView:
     revision = _publish(staff, campaign_id, facts)
     round_ = _open(staff, revision.letter_id)
     for act in acts:
@@ -294,13 +294,13 @@ def _decided(staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief)
     return db.run(signoffs.close_round, staff, round_id=round_.id)
 
 
-def _carried(made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> None:
+def _carried(made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
     """A letter that waits for the officers, and one that waits to be issued."""
     made.shared["carried_round_id"] = _decided(staff, acts, campaign_id, facts).id
     made.shared["countersigned_letter_id"] = _countersigned(staff, acts, campaign_id, facts)
 
 
-def _countersigned(staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief) -> str:
+def _countersigned(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> str:
     round_ = _decided(staff, acts, campaign_id, facts)
     shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
     db.run(signoffs.countersign, staff, round_id=round_.id, **shown)
@@ -308,7 +308,7 @@ def _countersigned(staff: Act, acts: list[Act], campaign_id: str, facts: briefs.
 
 
 def _issued(
-    made: Played, staff: Act, acts: list[Act], campaign_id: str, facts: briefs.Brief, app: Flask
+    made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, app: Flask
 ) -> str:
     """A letter that is published, and a sealed one that a member could still join; the first one's id."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
@@ -325,7 +325,7 @@ def _issued(
     return out.id
 
 
-def _correspondence(made: Played, staff: Act, acts: list[Act], issue_id: str, house: Any) -> None:
+def _correspondence(made: Played, staff: Actor, acts: list[Actor], issue_id: str, house: Any) -> None:
     """Deliveries in every state, an answer, and an inquiry of each member."""
     states = ("delivery_id", "dispatched_id", "confirmed_id")
     for number, name in enumerate(states):
@@ -356,7 +356,7 @@ def _correspondence(made: Played, staff: Act, acts: list[Act], issue_id: str, ho
     db.run(mandates.place_mandate, acts[-1], campaign_id=made.shared["campaign_id"], given=True)
 
 
-def _people(made: Played, staff: Act, house: Any) -> None:
+def _people(made: Played, staff: Actor, house: Any) -> None:
     """An invitation, a viewer's seat and a claim of authority of each member."""
     for number, (member_id, own) in enumerate(made.of.items()):
         key = f"{number}-{made.shared['campaign_id'][-6:]}"
@@ -369,7 +369,7 @@ def _people(made: Played, staff: Act, house: Any) -> None:
         own.update(_claim(staff, _seat_of(member_id, f"{key}-claimed"), house))
 
 
-def _redirected(staff: Act, member_id: str, key: str) -> str:
+def _redirected(staff: Actor, member_id: str, key: str) -> str:
     """An invitation whose holder, by the link in the mail, has named a colleague."""
     sent = db.run(
         members.invite, staff, email=f"away-{key}@company.example", name="", roles=[Role.viewer],
@@ -380,13 +380,13 @@ def _redirected(staff: Act, member_id: str, key: str) -> str:
         secret = session.scalar(sa.select(message.secret).where(message.recipient == sent.email))
     token = mailer.current().decrypt(secret)["path"].rpartition("/")[2]
     db.run(
-        members.redirect_invitation, system_act(staff.at), token=token, name="Colleague",
+        members.redirect_invitation, system_actor(staff.at), token=token, name="Colleague",
         email=f"colleague-{key}@company.example",
     )  # fmt: skip
     return sent.id
 
 
-def _claim(staff: Act, seat_id: str, house: Any) -> dict[str, str]:
+def _claim(staff: Actor, seat_id: str, house: Any) -> dict[str, str]:
     """A claim that waits for somebody else of the association, with a document."""
     claim = db.run(
         members.claim_authority, staff, seat_id=seat_id, basis=_BASIS, files=house.files,
@@ -395,7 +395,7 @@ def _claim(staff: Act, seat_id: str, house: Any) -> dict[str, str]:
     return {"authority_id": claim.id, "file_id": _first("authority_file", authority_id=claim.id)}
 
 
-def programs(app: Flask, staff: Act, member: Act) -> dict[str, str]:
+def programs(app: Flask, staff: Actor, member: Actor) -> dict[str, str]:
     """A token, a member's calendar and a webhook endpoint; last of all, for it would be told of everything."""
     token = db.run(tokens.create, staff, name="Board", valid_for=timedelta(days=9), scopes=list(Scope))
     feed = db.run(tokens.subscribe, member)
@@ -406,7 +406,7 @@ def programs(app: Flask, staff: Act, member: Act) -> dict[str, str]:
 
 def _seat_of(member_id: str, key: str) -> str:
     """The seat of somebody who only reads."""
-    system = system_act(datetime.now(UTC))
+    system = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person, system, email=f"seat-{key}@company.example", name="Someone", language="en"
     )
@@ -415,19 +415,19 @@ def _seat_of(member_id: str, key: str) -> str:
 
 def _staff(name: str) -> members.SeatView:
     """The seat of one more case manager."""
-    system = system_act(datetime.now(UTC))
+    system = system_actor(datetime.now(UTC))
     person = db.run(identity.create_person, system, email=f"{name}@fca.example", name=name, language="en")
     return db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
 
 
 def errands_of(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
     """An errand of a person that waits, and one that has made a file."""
-    act = replace(system_act(datetime.now(UTC)), person_id=person_id, member_id=member_id)
+    act = replace(system_actor(datetime.now(UTC)), person_id=person_id, member_id=member_id)
     made = {}
     for name in ("errand_id", "done_errand_id"):
         made[name] = db.run(
-            tasks.ask, act, kind="test", key=name, title=say("Read “%(name)s”", name="works.csv"), payload={},
-            steps=(tasks.Step(say("Read the file"), 1),),
+            tasks.ask, act, kind="test", key=name, title=msg("Read “%(name)s”", name="works.csv"), payload={},
+            steps=(tasks.Step(msg("Read the file"), 1),),
         )  # fmt: skip
     file = {
         "digest": app.extensions["rensho-passing"].put(b"made"),
@@ -438,7 +438,7 @@ def errands_of(app: Flask, person_id: str, member_id: str | None) -> dict[str, s
     with db.transaction() as session:
         session.execute(
             sa.update(table).where(table.c.id == file["id"]).values(
-                state="done", ended_at=act.at, said=say("Done.").as_json(), file_digest=file["digest"],
+                state="done", ended_at=act.at, said=msg("Done.").as_json(), file_digest=file["digest"],
                 file_name="works.csv", file_type="text/csv", file_size=4,
             )
         )  # fmt: skip

@@ -20,7 +20,7 @@ from flask.testing import FlaskClient
 from portal import db
 from portal.app import create_app
 from portal.config import Settings
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.encryption import box
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Role
 from portal.drafting.composition import brief as briefs
@@ -142,7 +142,7 @@ def _cookie(made: World, persona: Persona) -> str:
     return str(signer.dumps({"_user_id": _session(persona).token, "_fresh": True}))
 
 
-def _session(persona: Persona) -> identity.Entered:
+def _session(persona: Persona) -> identity.SessionGrant:
     assert persona.person_id is not None
     disabled = persona.name == "disabled"
     if disabled:
@@ -164,7 +164,7 @@ def _set_disabled(person_id: str, at: datetime | None) -> None:
 
 def _fill(made: World) -> None:
     begin = datetime.now(UTC) - timedelta(days=20)
-    system = system_act(begin)
+    system = system_actor(begin)
     db.run(
         members.set_association,
         system,
@@ -246,7 +246,7 @@ def _tokens(made: World, here: campaign.Played) -> tuple[str, str]:
     return first, second
 
 
-def _company(staff: Act, name: str, number: int) -> str:
+def _company(staff: Actor, name: str, number: int) -> str:
     row = members.MemberRow(
         names={"en": f"Company {name}, Inc.", "ja": f"株式会社第{number}社"},
         reading=f"ダイ{'アイウエ'[number - 1]}",
@@ -257,14 +257,14 @@ def _company(staff: Act, name: str, number: int) -> str:
     return db.run(members.create_member, staff, row=row).id
 
 
-def _seatless(system: Act, name: str) -> str:
+def _seatless(system: Actor, name: str) -> str:
     """Somebody who acts for nobody any more, and may be erased."""
     return db.run(
         identity.create_person, system, email=f"gone@{name}.example", name=f"Gone {name}", language="en"
     ).id
 
 
-def _seat(system: Act, member_id: str | None, name: str, roles: Iterable[Role]) -> members.SeatView:
+def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]) -> members.SeatView:
     person = db.run(
         identity.create_person,
         system,
@@ -284,7 +284,7 @@ def _seat(system: Act, member_id: str | None, name: str, roles: Iterable[Role]) 
     )
 
 
-def _people(made: World, system: Act, own: str) -> None:
+def _people(made: World, system: Actor, own: str) -> None:
     """Everybody of `PERSONAS`, and a colleague whose personal things are not theirs."""
     made.personas["anonymous"] = Persona("anonymous")
     for name in ("no seat", "ended seat", "disabled", *MEMBERS_ALONE, "colleague"):

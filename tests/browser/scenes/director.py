@@ -6,7 +6,7 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Page
 
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Role
 from tests.application import demo_after_issue
 from tests.browser.site import Site
@@ -30,7 +30,7 @@ class Director:
         with sqlite3.connect(self.site.folder / "rensho.db", timeout=10) as database:
             return [row[0] for row in database.execute(f"SELECT id FROM {table} WHERE {where} ORDER BY id")]
 
-    def acting(self, who: str) -> Act:
+    def acting(self, who: str) -> Actor:
         """An act of this visitor, who can sign for a member, proven for whatever it is."""
         person_id = self.site.visitors[who].person_id
         return next(one for one in demo_after_issue._signatories() if one.person_id == person_id)
@@ -95,5 +95,5 @@ def change(page: Page, name: str, value: str) -> None:
     )
 
 
-def staff(role: Role) -> Act:
+def staff(role: Role) -> Actor:
     return demo_after_issue._staff(role)

@@ -7,7 +7,7 @@ import time
 from datetime import UTC, datetime
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.members.invitations.dto import message_key
@@ -52,7 +52,7 @@ def newest_invitation(one: Walker) -> str:
 def invitations_answered(director: Director) -> None:
     """An invitation in each of its states, to its holder, to staff and to the company's manager."""
     sent = {what: _invited(director, what) for what in ("bounced", "declined", "named", "late", "withdrawn")}
-    holder = system_act(datetime.now(UTC))
+    holder = system_actor(datetime.now(UTC))
     db.run(members.decline_invitation, holder, token=_link(director, sent["declined"]), reason="担当外です。")
     db.run(
         members.redirect_invitation, holder, token=_link(director, sent["named"]), name="川瀬 結",

@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -74,14 +74,14 @@ def a_claim(director: Director) -> members.ClaimView:
     manager = director.acting("shota")
     clerk = db.run(
         identity.create_person,
-        system_act(manager.at),
+        system_actor(manager.at),
         email="clerk@ginga-doga.example",
         name="銀河 文",
         language="ja",
     )
     seat = db.run(
         members.add_seat,
-        system_act(manager.at),
+        system_actor(manager.at),
         person_id=clerk.id,
         member_id=manager.member_id,
         roles=[Role.contributor],

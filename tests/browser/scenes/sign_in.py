@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act, system_act
+from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity import challenges
@@ -25,7 +25,7 @@ def a_lost_password(director: Director) -> None:
 
     def link(kind: str, address: str = "") -> str:
         token = db.run(
-            challenges.issue, system_act(datetime.now(UTC)), kind=kind, valid_for=timedelta(minutes=30),
+            challenges.issue, system_actor(datetime.now(UTC)), kind=kind, valid_for=timedelta(minutes=30),
             person_id=person_id, data={"email": address},
         )  # fmt: skip
         return f"/reset/{token}" if kind == "reset" else f"/account/email/{token}"
@@ -107,7 +107,7 @@ def an_account(director: Director) -> None:
 def keep_passkeys(person_id: str) -> None:
     """Two passkeys of this person, which no device has: to be looked at and taken away, not to sign in with."""
 
-    def keep(session: Session, act: Act) -> None:
+    def keep(session: Session, act: Actor) -> None:
         for name, backed_up in (("iPhone", True), ("Security key in the safe of the secretariat", False)):
             session.add(
                 Passkey(
@@ -117,12 +117,12 @@ def keep_passkeys(person_id: str) -> None:
                 )
             )  # fmt: skip
 
-    db.run(keep, system_act(datetime.now(UTC)))
+    db.run(keep, system_actor(datetime.now(UTC)))
 
 
 def a_companys_provider(director: Director) -> None:
     """A company's own sign-in: found by its domain, come back from in vain, looked after by staff."""
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     member = director.member_of("naoko")
     provider = db.run(
         identity.add_provider, act, member_id=member, name="Accounts", issuer="https://login.kaze.example",
@@ -163,7 +163,7 @@ def a_companys_provider(director: Director) -> None:
 def _link_to(provider_id: str, issuer: str, person_id: str) -> None:
     """Link a person's account, as a sign-in at the provider would."""
 
-    def link(session: Session, act: Act) -> None:
+    def link(session: Session, act: Actor) -> None:
         session.add(
             OidcIdentity(
                 id=new_id(), provider_id=provider_id, issuer=issuer, subject="4711", person_id=person_id,
@@ -171,4 +171,4 @@ def _link_to(provider_id: str, issuer: str, person_id: str) -> None:
             )
         )  # fmt: skip
 
-    db.run(link, system_act(datetime.now(UTC)))
+    db.run(link, system_actor(datetime.now(UTC)))

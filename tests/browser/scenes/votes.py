@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -25,7 +25,7 @@ def an_answer_heard(director: Director) -> None:
     """What a company said on the telephone waits for a second one of the staff."""
     site = director.site
     round_id, act = director.ids("round", "state = 'open'")[0], staff(Role.case_manager)
-    stand = db.read(lambda session, act: signoffs.standing(session, round_id, act.at), act)
+    stand = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), act)
     silent = next(
         one for one in demo_after_issue._signatories() if one.member_id not in stand and _votes(one, round_id)
     )
@@ -41,14 +41,14 @@ def an_answer_heard(director: Director) -> None:
     )
 
 
-def _votes(act: Act, round_id: str) -> bool:
+def _votes(act: Actor, round_id: str) -> bool:
     try:
         return bool(db.read(signoffs.ballot, act, round_id=round_id))
     except NotFound:
         return False
 
 
-def _colleague(act: Act) -> str:
+def _colleague(act: Actor) -> str:
     """Another person of the secretariat; its id."""
     person = db.run(
         identity.create_person, act, email="second@alliance.example", name="霧島 光", language="ja"

@@ -5,7 +5,7 @@ from datetime import UTC, date, datetime
 import pytest
 
 from portal.core.i18n.dates import Style, on, write_day, write_instant, zones
-from portal.core.i18n.messages import say
+from portal.core.i18n.messages import msg
 
 DAY = date(2026, 11, 26)
 AT = datetime(2026, 11, 26, 9, 30, tzinfo=UTC)
@@ -68,7 +68,7 @@ def test_with_its_weekday() -> None:
 
 
 def test_a_day_in_a_sentence() -> None:
-    sentence = say("A demand is due on %(day)s, before the vote ends.", day=on(DAY))
+    sentence = msg("A demand is due on %(day)s, before the vote ends.", day=on(DAY))
     assert "26 Nov 2026" in sentence.render("en")
     assert "2026年11月26日" in sentence.render("ja")
 

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.core.errors import Problem
+from portal.core.errors import FieldError
 from portal.core.i18n.field_labels import FIELDS, words_of
-from portal.core.i18n.messages import Sentence, say
+from portal.core.i18n.messages import LazyMessage, msg
 
 
 @pytest.mark.parametrize(
@@ -36,17 +36,17 @@ def test_places_in_english(place, english):
 @pytest.mark.parametrize("place", ["reason", "line 3", "line 3, email", "code", "password"])
 def test_places_in_japanese_have_no_english_in_them(place):
     words = words_of(place)
-    assert isinstance(words, Sentence)
+    assert isinstance(words, LazyMessage)
     assert not re.search("[a-z]{3}", words.render("ja")), words.render("ja")
 
 
 @given(st.text())
 def test_any_text_is_a_place(text):
     words = words_of(text)
-    assert str(words) == str(Problem(text, say("Wrong.")).place)
+    assert str(words) == str(FieldError(text, msg("Wrong.")).place)
     if text not in FIELDS and not re.search(r"[,/.\[]|line|demand", text):
         assert words == text
 
 
 def test_a_sentence_is_a_place_already():
-    assert Problem(say("Reason"), say("Wrong.")).place == say("Reason")
+    assert FieldError(msg("Reason"), msg("Wrong.")).place == msg("Reason")

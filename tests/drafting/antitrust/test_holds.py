@@ -5,7 +5,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit import log
-from portal.core.errors import Forbidden, Invalid, NotFound
+from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
 from portal.drafting.antitrust import holds
 from portal.drafting.antitrust.screening import Concern
@@ -90,7 +90,7 @@ def test_only_counsel_decides_and_with_a_reason(lite):
     hold = held(lite)
     with pytest.raises(Forbidden):
         db.run(holds.decide, make_act(Role.case_manager, at=AT), hold_id=hold.id, clear=True, reason="So.")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         decide(lite, hold, reason="  ")
     with pytest.raises(NotFound):
         db.run(holds.decide, lite.staff, hold_id="0" * 32, clear=True, reason="So.")

@@ -7,7 +7,7 @@ from datetime import date
 import pytest
 
 from portal.config import ROOT
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.drafting.composition.brief import Demand, Publication, Tone, from_json, read_toml
 from portal.drafting.composition.brief_parser import toml_of
 from portal.drafting.composition.clauses import SLOT, Purpose, library
@@ -101,7 +101,7 @@ def test_an_unverified_clause_is_refused(brief):
         dataclasses.replace(clause, verified_on=None) if clause.id == "jp-output" else clause
         for clause in library()
     ]
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         compose(brief, NAMES, clauses, on=DAY)
     assert {problem.where for problem in caught.value.problems} == {"jp-output"}
 
@@ -111,7 +111,7 @@ def test_an_unverified_clause_is_refused(brief):
 )
 def test_a_missing_part_is_named(brief, purpose):
     clauses = [clause for clause in library() if clause.purpose != Purpose(purpose)]
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         compose(brief, NAMES, clauses, on=DAY)
 
 
@@ -137,7 +137,7 @@ def test_each_law_has_its_own_passages_and_the_first_governs(brief):
 def test_clauses_that_exclude_each_other_are_refused(brief):
     demands = (Demand("answer-claims", None, None), Demand("answer-claims-by-channel", None, None))
     asked = dataclasses.replace(brief, demands=demands, channel={"en": "the form", "ja": "フォーム"})
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         compose(asked, NAMES, on=DAY)
     assert [problem.where for problem in caught.value.problems] == ["answer-claims-by-channel"]
 
@@ -151,13 +151,13 @@ def test_a_passage_that_is_asked_for_takes_the_place_of_the_usual_one(brief):
 
 def test_what_a_clause_speaks_of_has_to_be_in_the_brief(brief):
     asked = dataclasses.replace(brief, demands=(Demand("answer-claims-by-channel", None, None),))
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         compose(asked, NAMES, on=DAY)
     assert {problem.where for problem in caught.value.problems} == {"channel"}
 
 
 def test_a_clause_is_not_used_before_its_day(brief):
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         compose(dataclasses.replace(brief, jurisdictions=("eu",)), NAMES, on=date(2025, 8, 1))
     assert "eu-ai-act-policy" in {problem.where for problem in caught.value.problems}
 
@@ -226,7 +226,7 @@ def test_own_words_of_a_demand(brief, source):
 )
 def test_a_bad_brief_says_line_and_field(source, old, new, where):
     assert old in source
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         read_toml(source.replace(old, new, 1).encode(), "my.toml")
     places = [problem.where for problem in caught.value.problems]
     assert any(where in place and place.startswith("my.toml") for place in places), places
@@ -234,7 +234,7 @@ def test_a_bad_brief_says_line_and_field(source, old, new, where):
 
 def test_a_bad_field_of_a_list_has_its_own_line(source):
     changed = source.replace("exhibits = [3]", "exhibits = [7]")
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         read_toml(changed.encode())
     line = changed[: changed.index("exhibits = [7]")].count("\n") + 1
     assert caught.value.problems[0].where == f"brief.toml, line {line}, facts[2].exhibits"
@@ -298,7 +298,7 @@ def test_a_brief_survives_the_pages(full):
 
 
 def test_bytes_that_are_no_text_are_refused():
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         read_toml("a = 1\nb = \x82".encode("latin-1"))
     assert caught.value.problems[0].where == "brief.toml, line 2"
 

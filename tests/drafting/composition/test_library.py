@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.drafting.composition import custom_clauses, library
 from portal.drafting.composition.brief import Tone
@@ -141,13 +141,13 @@ def test_what_is_on_the_screen_counts(database, staff, counsel):
     write(staff)
     later = replace(OWN, citation="An Act, section 2")
     write(staff, later, after=1)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         write(staff, replace(OWN, order=1), after=1)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         decide(library.release, counsel)  # the words before
     with pytest.raises(Conflict):
         write(staff, later, after=2)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         decide(library.release, counsel, later, reason=" ")
 
 
@@ -185,7 +185,7 @@ def test_versions_and_decisions_never_change_and_are_in_the_log(database, staff,
     ],
 )
 def test_a_clause_that_is_not_fit_says_where(database, staff, change, where):
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         write(staff, replace(OWN, **change))
     assert where in [problem.where for problem in caught.value.problems]
 

@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service
@@ -47,7 +47,7 @@ def block(stage, language="en", section=1, n=0):
 def text_at(stage, place):
     """The words of a passage of the latest revision."""
     document = db.read(service.revision, stage.staff, revision_id=latest(stage).id).document
-    return edits.source_at(plain_text.Edited("", document.sections["en"]), place)
+    return edits.source_at(plain_text.ParsedText("", document.sections["en"]), place)
 
 
 def say_something(stage, act, text="Too strong.", **kw):
@@ -96,7 +96,7 @@ def test_an_officer_reads_what_participants_do_and_no_more(lite):
 
 
 def test_members_write_to_each_other_only_where_the_campaign_allows_it(lite):
-    with pytest.raises(Invalid, match="entry"):
+    with pytest.raises(ValidationError, match="entry"):
         say_something(lite, member(lite), audience=Audience.participants)
     allow(lite, SharedWhen.moderated)
     written = say_something(lite, member(lite), audience=Audience.participants)
@@ -215,10 +215,10 @@ def test_a_withdrawn_comment_is_shown_as_withdrawn(lite):
 @pytest.mark.parametrize(
     ("wrong", "error"),
     [
-        ({"text": " "}, Invalid),
-        ({"text": "x" * 4_001}, Invalid),
-        ({"text": "a\u202eb"}, Invalid),
-        ({"quote": "not in it"}, Invalid),
+        ({"text": " "}, ValidationError),
+        ({"text": "x" * 4_001}, ValidationError),
+        ({"text": "a\u202eb"}, ValidationError),
+        ({"quote": "not in it"}, ValidationError),
         ({"place": ("facts", "p99")}, NotFound),
         ({"language": "fr"}, NotFound),
         ({"answers": "0" * 32}, NotFound),

@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.drafting import service
 from portal.drafting.discussion import proposal_queries, proposals
 from portal.drafting.discussion.proposals import PassageChanged, ProposalState
@@ -120,7 +120,7 @@ def test_words_that_changed_meanwhile_are_not_overwritten(stage):
 def test_a_declined_proposal_leaves_the_text_and_says_why(stage):
     (one,) = propose(stage, rewording(stage))
     before = working(stage)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(proposals.decline, stage.staff, proposal_id=one.id, reason=" ")
     db.run(proposals.decline, stage.staff, proposal_id=one.id, reason="The law says otherwise.")
     assert working(stage) == before
@@ -163,7 +163,7 @@ def test_all_changes_of_a_file_are_taken_one_by_one(lite):
     made = propose(lite, *changes, source="markup.docx")
     assert [one.change for one in made] == changes
     published = db.read(service.revision, lite.staff, revision_id=latest(lite).id).document
-    text = plain_text.Edited(published.subject["en"], published.sections["en"])
+    text = plain_text.ParsedText(published.subject["en"], published.sections["en"])
     for one in made[::-1]:
         db.run(proposals.accept, lite.staff, proposal_id=one.id)
     wanted = edits.applied(text, changes)
@@ -209,7 +209,7 @@ def test_what_is_no_change_or_nothing_for_a_letter_is_refused(lite):
         Change(ChangeKind.insert, place, text="\u202eturned"),
         Change(ChangeKind.insert, place, text="Answer. [by 2027-01-15]", demand=True),
     ):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             propose(lite, change)
     with pytest.raises(NotFound):
         propose(lite, Change(ChangeKind.remove, ("facts", "p99")))

@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.drafting.discussion.policy import MAX_WORDS
 from portal.drafting.docx import package, reader
-from portal.drafting.docx.char_stream import By
+from portal.drafting.docx.char_stream import ChangeAuthor
 from portal.drafting.docx.structure import W
 from tests.drafting.docx.word_editor import Word, element, part, q, repacked
 from tests.drafting.docx.word_letter import LETTER, after, all_aloud, back, exported, replace
@@ -232,7 +232,7 @@ def test_a_paragraph_as_word_writes_it():
     assert (found.change.place, found.change.text) == (("facts", "p3"), "the above")
     assert LETTER.sections["en"][0].blocks[2].text[found.change.start : found.change.end] == "this"
     # Word's own clock stands in w:date as if it were UTC; where it says the true time, that counts.
-    assert found.by == By(REN, datetime(2026, 11, 25, 10, 15, tzinfo=UTC))
+    assert found.by == ChangeAuthor(REN, datetime(2026, 11, 25, 10, 15, tzinfo=UTC))
     assert reading.formatting == 2
 
 
@@ -302,7 +302,7 @@ def test_another_text_is_refused():
     blocks = (replace(LETTER.sections["en"][0].blocks[0], text="完全に別の文書です。"),)
     section = replace(LETTER.sections["en"][0], heading="別", blocks=blocks)
     other = replace(LETTER, languages=("en",), subject={"en": "別件"}, sections={"en": (section,)})
-    with pytest.raises(Invalid, match="another text"):
+    with pytest.raises(ValidationError, match="another text"):
         back(FILE, other)
 
 
@@ -438,7 +438,7 @@ HOSTILE = {
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_file_that_means_harm_is_refused_with_the_reason(name):
     make, reason = HOSTILE[name]
-    with pytest.raises(Invalid, match=reason):
+    with pytest.raises(ValidationError, match=reason):
         back(make())
 
 

@@ -8,7 +8,7 @@ from portal.drafting.docx.writer import About
 from portal.drafting.text import markup
 from portal.drafting.text.document import Block, BlockKind, Document, Section, check
 from portal.drafting.text.edits import applied
-from portal.drafting.text.plain_text import Edited
+from portal.drafting.text.plain_text import ParsedText
 
 ABOUT = About(letter=1, revision=3, published_at=datetime(2026, 11, 21, 9, tzinfo=UTC))
 
@@ -81,7 +81,7 @@ def back(data, document=LETTER):
 def after(reading, language, document=LETTER):
     """The text once every change of the language is accepted."""
     changes = [one.change for one in reading.changes if one.language == language]
-    return applied(Edited(document.subject[language], document.sections[language]), changes)
+    return applied(ParsedText(document.subject[language], document.sections[language]), changes)
 
 
 def read_aloud(text, language):

@@ -9,7 +9,7 @@ from portal.config import ROOT
 from portal.drafting.composition.brief import Coalition, Flagship, read_toml
 from portal.drafting.composition.clauses import library
 from portal.drafting.composition.composer import compose
-from portal.drafting.readiness.checks import CHECKS, Given, Standing, check, may_open
+from portal.drafting.readiness.checks import CHECKS, Given, Severity, check, may_open
 from portal.drafting.readiness.consistency_checks import country_of
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.wizard.steps import EXAMPLES
@@ -20,7 +20,7 @@ NAMES = {"en": "Fictional Content Association", "ja": "一般社団法人架空�
 TODAY = date(2026, 11, 21)
 MEMBER = {"en": "Aozora Animation Inc.", "ja": "青空アニメーション株式会社"}
 EXAMPLE = ROOT / "portal" / "rehearsal" / "example" / "brief.toml"
-STOP, MIND = Standing.stop, Standing.mind
+STOP, MIND = Severity.stop, Severity.mind
 
 
 def given():
@@ -165,7 +165,7 @@ BROKEN = {
 
 def test_the_example_passes():
     items = check(GOOD)
-    assert [one.code for one in items if one.standing is not Standing.good] == []
+    assert [one.code for one in items if one.standing is not Severity.good] == []
     assert [one.code for one in items] == [code for code, _, _ in CHECKS]
     assert may_open(items)
 
@@ -184,14 +184,14 @@ def test_every_example_passes(jurisdiction):
         country=country_of(brief.addressee.address),
     )
     assert letter.country == {"jp": "US", "uk": "GB", "us": "US", "eu": "DE"}[jurisdiction]
-    wrong = {one.code for one in check(letter) if one.standing is not Standing.good}
+    wrong = {one.code for one in check(letter) if one.standing is not Severity.good}
     assert wrong <= ({"flagships"} if not brief.coalition.flagships else set())
 
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_what_is_broken_is_named_and_nothing_else(name):
     letter, codes, worst = BROKEN[name]
-    items = [one for one in check(letter) if one.standing is not Standing.good]
+    items = [one for one in check(letter) if one.standing is not Severity.good]
     assert {one.code for one in items} == codes, [
         (one.code, str(one.where), str(one.sentence)) for one in items
     ]
@@ -218,4 +218,4 @@ def test_what_counsel_cleared_is_clear():
 def test_an_unknown_country_has_its_weekend():
     assert may_open(check(replace(GOOD, country="")))
     (item,) = (one for one in check(replace(due(date(2026, 12, 20)), country="")) if one.code == "deadlines")
-    assert item.standing is Standing.mind
+    assert item.standing is Severity.mind

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.core.digest import digest_of
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.drafting.text.document import (
     MAX_TEXT,
     Block,
@@ -115,7 +115,7 @@ def test_any_change_in_any_language_changes_the_digest(change):
     ],
 )
 def test_a_source_that_cannot_be_read_says_the_line(source, line, word):
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         parse(source)
     assert any(
         problem.where == f"line {line}" and word in str(problem.sentence) for problem in caught.value.problems
@@ -145,7 +145,7 @@ def test_a_source_that_cannot_be_read_says_the_line(source, line, word):
 def test_what_may_not_be_published_is_named_with_its_place(en, ja, where):
     found = problems(letter(en, ja))
     assert where in {problem.where for problem in found}
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         check(letter(en, ja))
 
 

@@ -6,11 +6,11 @@ from hypothesis import strategies as st
 
 from portal.drafting.text.document import Block, BlockKind, Section
 from portal.drafting.text.edits import Change, ChangeKind, Clash, applied, carried, reworded, source_at
-from portal.drafting.text.plain_text import Edited
+from portal.drafting.text.plain_text import ParsedText
 
 ANY = st.text(st.sampled_from("ab 会員。1"), max_size=20)
 P1, P2, D1 = ("facts", "p1"), ("facts", "p2"), ("facts", "d1")
-TEXT = Edited(
+TEXT = ParsedText(
     "Request",
     (
         Section(
@@ -33,7 +33,7 @@ def read(text):
 
 @given(ANY, ANY)
 def test_a_rewording_makes_one_text_into_the_other(old, new):
-    text = Edited("S", (Section("a", "A", (Block("p1", BlockKind.paragraph, old),)),))
+    text = ParsedText("S", (Section("a", "A", (Block("p1", BlockKind.paragraph, old),)),))
     change = reworded(("a", "p1"), old, new)
     assert source_at(applied(text, [change]), ("a", "p1")) == new
     assert len(change.text) <= len(new)

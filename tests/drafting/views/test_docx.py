@@ -9,7 +9,7 @@ import pytest
 from flask import Flask
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments, proposals
@@ -114,10 +114,10 @@ def test_a_file_is_thrown_away(app, stage, revision):
 def test_a_file_that_nobody_confirms_is_removed_after_a_day(tmp_path):
     waiting, at = Waiting(FileStore(Folder(tmp_path))), datetime.now(UTC)
     digest = waiting.of(make_act(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
-    assert not waiting.is_past(system_act(at))
-    later = system_act(at + timedelta(hours=25))
+    assert not waiting.is_past(system_actor(at))
+    later = system_actor(at + timedelta(hours=25))
     assert waiting.is_past(later)
-    waiting.sweep(system_act(at))
+    waiting.sweep(system_actor(at))
     assert waiting.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)
     waiting.sweep(later)
     assert not waiting.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)

@@ -8,7 +8,7 @@ import pytest
 from flask import Flask
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.identity import service as identity
@@ -169,7 +169,7 @@ def test_two_editors_see_each_other(app: Flask, stage: Stage) -> None:
 
 
 def a_colleague(app: Flask) -> ProofingClient:
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person, act, email="kaede@fca.example", name="Kaede Colleague", language="en"
     )

@@ -9,7 +9,7 @@ from flask.testing import FlaskClient
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import read_toml
@@ -201,7 +201,7 @@ def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
 
 
 def test_members_and_strangers_see_none_of_it(app: Flask, stage: Stage) -> None:
-    member: Act = stage.signatories[stage.member_ids[0]]
+    member: Actor = stage.signatories[stage.member_ids[0]]
     assert member.roles == {Role.signatory}
     client = client_of(app, member)
     assert client.get(address(stage)).status_code == 403

@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import Forbidden, Invalid, NotFound, Stale
+from portal.core.errors import Forbidden, NotFound, StaleDataError, ValidationError
 from portal.drafting.composition.brief import MAX_BYTES
 from portal.drafting.wizard import service as wizard
 from portal.drafting.wizard.service import StaleStep
@@ -51,12 +51,12 @@ def test_texts_in_a_language_that_is_not_asked_for_stay(stage):
 
 def test_a_letter_is_composed_of_what_was_on_the_screen(stage):
     letter = {"brief": {}, "version": 0}
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(wizard.compose_letter, stage.staff, campaign_id=stage.campaign_id, version=0)
     save(stage, Step.law, {"jurisdictions": ["jp"]}, 0)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(wizard.compose_letter, stage.staff, campaign_id=stage.campaign_id, version=0)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(wizard.start_again, stage.staff, campaign_id=stage.campaign_id, **letter)
     db.run(wizard.start_again, stage.staff, campaign_id=stage.campaign_id, brief={}, version=1)
     assert guided(stage).parts == {}
@@ -68,6 +68,6 @@ def test_it_is_for_staff_and_for_a_campaign_that_there_is(stage):
         db.read(wizard.guided, member, campaign_id=stage.campaign_id)
     with pytest.raises(NotFound):
         db.read(wizard.guided, stage.staff, campaign_id="0" * 32)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         save(stage, Step.law, {"frames": ["x" * MAX_BYTES]}, 0)
     assert db.read(campaigns.get, stage.staff, stage.campaign_id).title

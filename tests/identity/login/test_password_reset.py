@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Act, Factor, FactorKind, system_act
+from portal.core.actor import Actor, Factor, FactorKind, system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
 from portal.identity import service as identity
@@ -192,10 +192,10 @@ def test_a_link_expires_after_thirty_minutes(who, app, browser):
         lambda s, _a: s.scalar(sa.select(Challenge.created_at).where(Challenge.kind == "reset")), now()
     )
     end = begun + timedelta(minutes=30)
-    assert db.read(identity.read_reset, system_act(end - timedelta(seconds=1)), token=token)
+    assert db.read(identity.read_reset, system_actor(end - timedelta(seconds=1)), token=token)
     for late in (end, end + timedelta(seconds=1)):
         with pytest.raises(NotFound):
-            db.read(identity.read_reset, system_act(late), token=token)
+            db.read(identity.read_reset, system_actor(late), token=token)
         with pytest.raises(NotFound):
             identity.reset(make_act(at=late), token=token, new=NEW)
 
@@ -584,4 +584,4 @@ def test_an_act_of_the_worker_is_written_down_as_whose_it_was(app, browser, who)
     (event,) = db.read(identity.account_events, make_act(person_id=who.id))
     assert (event.address, event.by_other) == ("203.0.113.77", False)
     assert "203.0.113.77" in mails()[-1].text
-    assert isinstance(now(), Act)
+    assert isinstance(now(), Actor)

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -17,7 +17,7 @@ EMAIL = "reader@mizuki.example"
 
 
 def now():
-    return system_act(datetime.now(UTC))
+    return system_actor(datetime.now(UTC))
 
 
 def for_all(wanted: bool) -> None:

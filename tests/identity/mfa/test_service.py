@@ -10,8 +10,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core.actor import Act, Factor, FactorKind, Proof, about_of, system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, TooMany
+from portal.core.actor import Actor, Factor, FactorKind, StepUpProof, step_up_binding, system_actor
+from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, RateLimitExceeded, ValidationError
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.login import service as login
@@ -42,7 +42,12 @@ def _house():
 @pytest.fixture
 def person(database):
     return db.run(
-        identity.create_person, system_act(AT), email=EMAIL, name="水城 彩", language="en", password=PASSWORD
+        identity.create_person,
+        system_actor(AT),
+        email=EMAIL,
+        name="水城 彩",
+        language="en",
+        password=PASSWORD,
     )
 
 
@@ -50,23 +55,23 @@ def at(later: float = 0) -> datetime:
     return AT + timedelta(seconds=later)
 
 
-def stranger(later: float = 0) -> Act:
+def stranger(later: float = 0) -> Actor:
     return replace(make_act(at=at(later)), person_id=None, proof=None)
 
 
-def session_of(person, *kinds: FactorKind, later: float = 0) -> identity.Entered:
+def session_of(person, *kinds: FactorKind, later: float = 0) -> identity.SessionGrant:
     given = [Factor(kind, at(later)) for kind in kinds or (FactorKind.password,)]
     return db.run(identity.open_session, stranger(later), person_id=person.id, factors=given)
 
 
-def may_change(person, later: float = 0) -> Act:
+def may_change(person, later: float = 0) -> Actor:
     """An act of the person with the proof that changes of factors need."""
-    proof = Proof(Permission.factor_change, about_of(person.id), at(later))
+    proof = StepUpProof(Permission.factor_change, step_up_binding(person.id), at(later))
     return replace(make_act(at=at(later), person_id=person.id), proof=proof)
 
 
 def with_app(person) -> str:
-    db.run(identity.keep_app, system_act(AT), person_id=person.id, secret=SECRET)
+    db.run(identity.keep_app, system_actor(AT), person_id=person.id, secret=SECRET)
     return SECRET
 
 
@@ -110,7 +115,7 @@ def test_whoever_has_a_second_factor_is_in_only_with_it(person, database):
     assert (asked.passkey, asked.app, asked.recovery) == (False, True, False)
     with database.read.connect() as connection:
         assert connection.execute(sa.select(sa.func.count()).select_from(SignInSession)).scalar() == 0
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code="000000"))
     entered = identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=code()))
     view = db.read(lambda s, _a: identity.load_session(s, entered.token, at(1)), stranger(1))
@@ -143,9 +148,9 @@ def test_guesses_are_slowed_down_and_the_right_code_is_not_looked_at_meanwhile(p
     with_app(person)
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
     for _ in range(5):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code="123456"))
-    with pytest.raises(TooMany):
+    with pytest.raises(RateLimitExceeded):
         identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=code()))
     answer = identity.Answer(code=code(3))
     assert identity.take_second_step(stranger(3), token=asked.token, answer=answer).person_id == person.id
@@ -162,7 +167,7 @@ def test_a_code_works_once_and_so_does_each_before_it(person):
         verification.check(stranger(), identity.Answer(code=code()), purpose=purpose).kind is FactorKind.totp
     )
     for again in (code(), code(-30)):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             verification.check(stranger(), identity.Answer(code=again), purpose=purpose)
     verification.check(stranger(30), identity.Answer(code=code(30)), purpose=purpose)
 
@@ -211,7 +216,7 @@ def test_a_recovery_code_works_once_is_told_and_leads_on(person, database):
     typed = made[3].lower().replace("-", " ")
     entered = identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=typed))
     assert mails(database) == ["code_used"]
-    assert db.read(lambda s, _a: mfa.held(s, person.id), stranger()).recovery_left == 9
+    assert db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), stranger()).recovery_left == 9
     # It is enough to set up anew what was lost, for five minutes, and for nothing else.
     about = mfa.about_factors(person.id)
     given = {"token": entered.token, "permission": Permission.factor_change, "about": about}
@@ -220,7 +225,7 @@ def test_a_recovery_code_works_once_is_told_and_leads_on(person, database):
     other = {**given, "permission": Permission.signoff_place}
     assert db.read(identity.standing_proof, stranger(60), **other) is None
     asked = identity.sign_in(stranger(60), email=EMAIL, password=PASSWORD)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.take_second_step(stranger(60), token=asked.token, answer=identity.Answer(code=made[3]))
 
 
@@ -229,14 +234,14 @@ def test_a_recovery_code_proves_no_act_that_binds(person):
     made = totp.new_recovery_codes()
     db.run(mfa.keep_recovery_codes, may_change(person), person_id=person.id, recovery=made)
     entered = session_of(person, FactorKind.password, FactorKind.totp)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         step_up.prove(entered.token, Permission.signoff_place, "x", identity.Answer(code=made[0]), stranger())
 
 
 def test_somebody_elses_recovery_code_is_none(person):
     other = db.run(
         identity.create_person,
-        system_act(AT),
+        system_actor(AT),
         email="b@b.example",
         name="B",
         language="en",
@@ -246,7 +251,7 @@ def test_somebody_elses_recovery_code_is_none(person):
     db.run(mfa.keep_recovery_codes, may_change(other), person_id=other.id, recovery=made)
     with_app(person)
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=made[0]))
 
 
@@ -274,7 +279,7 @@ def test_a_passkey_is_the_second_step_after_the_password(person):
 
 def test_a_passkey_gets_another_name(person):
     def held():
-        return db.read(lambda s, _a: mfa.held(s, person.id), stranger()).passkeys[0]
+        return db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), stranger()).passkeys[0]
 
     with_passkey(person)
     db.run(identity.rename_passkey, may_change(person), passkey_id=held().id, name=" 会社の鍵 ")
@@ -352,7 +357,7 @@ HOSTILE = {
 def test_an_answer_that_is_none_is_refused(person, name):
     device = with_passkey(person)
     answer = HOSTILE[name](device)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.sign_in_with_passkey(stranger(), answer=answer)
 
 
@@ -360,7 +365,7 @@ def test_a_challenge_is_used_up_even_by_a_wrong_answer(person):
     device, options = with_passkey(person), sign_in_options()
     right = device.signs(options)
     for answer in (altered(right, "signature"), right):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             identity.sign_in_with_passkey(stranger(), answer=answer)
 
 
@@ -369,12 +374,12 @@ def test_a_counter_that_went_back_is_refused_and_told(person, database):
     device.count = 40
     identity.sign_in_with_passkey(stranger(), answer=device.signs(sign_in_options()))
     device.count = 10
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.sign_in_with_passkey(stranger(), answer=device.signs(sign_in_options()))
     assert mails(database)[-1] == "passkey_doubted"
     assert kinds_logged(database)[-1] == "identity:passkey:doubted"
     # A wrong signature with a low counter tells nobody anything: else anybody could frighten anybody.
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.sign_in_with_passkey(
             stranger(), answer=altered(device.signs(sign_in_options()), "signature")
         )
@@ -394,7 +399,7 @@ def test_a_device_that_does_not_count_is_taken(person):
     "wrong", [{"rp_id": "evil.example"}, {"origin": "https://localhost:8000"}, {"flags": 1}]
 )
 def test_a_passkey_made_elsewhere_or_without_its_holder_is_not_kept(person, wrong):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         with_passkey(person, **wrong)
 
 
@@ -402,13 +407,13 @@ def test_a_passkey_is_made_in_the_session_that_asked_and_once(person):
     device, first, other = Device(), session_of(person), session_of(person)
     act = may_change(person)
     answer = device.makes(db.run(identity.ask_for_new_passkey, act, session_id=first.session_id))
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(identity.add_passkey, act, token=other.token, answer=answer, name="x")
     entered = db.run(identity.add_passkey, act, token=first.token, answer=answer, name="x")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(identity.add_passkey, act, token=entered.token, answer=answer, name="x")
     late = device.makes(db.run(identity.ask_for_new_passkey, act, session_id=first.session_id))
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(identity.add_passkey, may_change(person, 301), token=entered.token, answer=late, name="x")
 
 
@@ -446,18 +451,18 @@ def test_a_passkey_proves_one_act_about_one_thing(person):
         (Permission.signoff_withdraw, "sha256:a"),
     ):
         answer = proof_answer(device, entered, Permission.signoff_place, "sha256:a")
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             step_up.prove(entered.token, permission, about, answer, stranger())
 
 
 def test_a_proof_is_of_its_session_and_its_person(person):
     device, mine, other = with_passkey(person), session_of(person), session_of(person)
     answer = proof_answer(device, mine, Permission.signoff_place, "x")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         step_up.prove(other.token, Permission.signoff_place, "x", answer, stranger())
     somebody = db.run(
         identity.create_person,
-        system_act(AT),
+        system_actor(AT),
         email="b@b.example",
         name="B",
         language="en",
@@ -465,10 +470,10 @@ def test_a_proof_is_of_its_session_and_its_person(person):
     )
     theirs = with_passkey(somebody)
     answer = proof_answer(theirs, mine, Permission.signoff_place, "x")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         step_up.prove(mine.token, Permission.signoff_place, "x", answer, stranger())
     answer = proof_answer(device, mine, Permission.signoff_place, "x")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         step_up.prove(mine.token, Permission.signoff_place, "x", answer, stranger(301))
 
 
@@ -477,7 +482,7 @@ def test_the_password_proves_only_in_a_session_with_two_factors(person):
     step_up.prove(weak.token, Permission.signoff_place, "x", identity.Answer(password=PASSWORD), stranger())
     weak = session_of(person)
     with_app(person)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         step_up.prove(
             weak.token, Permission.signoff_place, "x", identity.Answer(password=PASSWORD), stranger()
         )
@@ -486,7 +491,7 @@ def test_the_password_proves_only_in_a_session_with_two_factors(person):
     proof, strong = step_up.prove(strong.token, Permission.signoff_place, "x", given, stranger())
     assert proof.factors[0].kind is FactorKind.password
     about = mfa.about_factors(person.id)
-    with pytest.raises(Invalid):  # never to change what the factors are
+    with pytest.raises(ValidationError):  # never to change what the factors are
         step_up.prove(strong.token, Permission.factor_change, about, given, stranger())
     step_up.prove(strong.token, Permission.factor_change, about, identity.Answer(code=code()), stranger())
 
@@ -507,10 +512,10 @@ def test_a_session_is_strengthened_and_has_another_token(person):
 def test_changes_need_their_proof_are_told_and_end_other_sessions(person, database):
     device, entered = with_passkey(person), session_of(person, FactorKind.passkey)
     other = session_of(person, FactorKind.passkey)
-    has = db.read(lambda s, _a: mfa.held(s, person.id), stranger())
+    has = db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), stranger())
     given = {"passkey_id": has.passkeys[0].id, "session_id": entered.session_id, "needed": False}
     bare = replace(may_change(person), proof=None)
-    elsewhere = replace(bare, proof=Proof(Permission.factor_change, about_of("another"), AT))
+    elsewhere = replace(bare, proof=StepUpProof(Permission.factor_change, step_up_binding("another"), AT))
     for act in (bare, elsewhere, replace(may_change(person), at=at(301))):
         with pytest.raises(ProofNeeded):
             db.run(identity.remove_passkey, act, **given)
@@ -520,7 +525,7 @@ def test_changes_need_their_proof_are_told_and_end_other_sessions(person, databa
     assert mails(database) == ["passkey_added", "passkey_removed"]
     assert db.read(lambda s, _a: identity.load_session(s, other.token, at(1)), stranger(1)) is None
     assert db.read(lambda s, _a: identity.load_session(s, entered.token, at(1)), stranger(1)) is not None
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.sign_in_with_passkey(stranger(), answer=device.signs(sign_in_options()))
     with pytest.raises(NotFound):
         db.run(identity.remove_passkey, may_change(person), **given)
@@ -533,7 +538,7 @@ def test_who_needs_a_factor_keeps_one_whichever(person):
     given = {"session_id": entered.session_id, "needed": True}
     db.run(identity.remove_app, may_change(person), **given)
     with_app(person)
-    has = db.read(lambda s, _a: mfa.held(s, person.id), stranger())
+    has = db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), stranger())
     db.run(identity.remove_passkey, may_change(person), passkey_id=has.passkeys[0].id, **given)
     with pytest.raises(Conflict):
         db.run(identity.remove_app, may_change(person), **given)
@@ -543,10 +548,10 @@ def test_who_needs_a_factor_keeps_one_whichever(person):
 def test_a_short_password_is_good_beside_a_second_factor_only(person):
     short, entered = "harb0ur7", session_of(person)
     act = make_act(at=at(), person_id=person.id)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.change_password(act, token=entered.token, old=PASSWORD, new=short)
     with_app(person)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.change_password(act, token=entered.token, old=PASSWORD, new="h4rb0ur")
     entered = identity.change_password(act, token=entered.token, old=PASSWORD, new=short)
     given = {"session_id": entered.session_id, "needed": False}
@@ -559,14 +564,14 @@ def test_a_short_password_is_good_beside_a_second_factor_only(person):
 def test_another_persons_passkey_is_not_there(person):
     other = db.run(
         identity.create_person,
-        system_act(AT),
+        system_actor(AT),
         email="b@b.example",
         name="B",
         language="en",
         password=PASSWORD,
     )
     with_passkey(other)
-    theirs = db.read(lambda s, _a: mfa.held(s, other.id), stranger()).passkeys[0].id
+    theirs = db.read(lambda s, _a: mfa.enrolled_factors(s, other.id), stranger()).passkeys[0].id
     with pytest.raises(NotFound):
         db.run(identity.rename_passkey, may_change(person), passkey_id=theirs, name="mine")
     with pytest.raises(NotFound):
@@ -596,7 +601,7 @@ def test_new_recovery_codes_end_the_old_ones(person, database):
     assert not set(first) & set(second)
     assert mails(database) == ["codes_made", "codes_made"]
     asked = identity.sign_in(stranger(), email=EMAIL, password=PASSWORD)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=first[0]))
     identity.take_second_step(stranger(), token=asked.token, answer=identity.Answer(code=second[0]))
 

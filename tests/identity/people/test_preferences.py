@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Forbidden, Invalid
-from portal.core.i18n.messages import say
+from portal.core.actor import system_actor
+from portal.core.errors import Forbidden, ValidationError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -22,7 +22,7 @@ ACCOUNT = {"name": "水城 彩", "language": "ja", "calendar": "", "timezone": "
 
 
 def make_person(language="ja"):
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     found = db.run(
         identity.create_person, act, email=EMAIL, name="水城 彩", language=language, password=PASSWORD
     )
@@ -51,7 +51,7 @@ def lang(html):
 
 
 def stored(person):
-    return db.read(lambda session, _act: identity.people(session, [person.id])[person.id], system_act(NOW))
+    return db.read(lambda session, _act: identity.people(session, [person.id])[person.id], system_actor(NOW))
 
 
 NOW = datetime.now(UTC)
@@ -83,13 +83,13 @@ def test_preferences_are_kept_and_taken_back(database):
     ],
 )
 def test_a_preference_that_is_none_is_refused(database, wrong):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         edit(make_person(), **wrong)
 
 
 def test_only_ones_own_language(database):
     with pytest.raises(Forbidden):
-        db.run(identity.choose_language, system_act(NOW), language="ja")
+        db.run(identity.choose_language, system_actor(NOW), language="ja")
     person = make_person()
     act = make_act(Role.viewer, person_id=person.id)
     db.run(identity.choose_language, act, language="en")
@@ -245,7 +245,7 @@ def test_the_preview_is_what_a_mail_would_be(inside):
     inside.post("/account", **{**ACCOUNT, "calendar": "era"})
     page = inside.get("/account")
     assert "水城 彩 様" in page
-    assert say("Subject of the letter").render("ja") in page
+    assert msg("Subject of the letter").render("ja") in page
 
 
 def test_times_are_typed_in_the_persons_zone(inside):

@@ -121,10 +121,10 @@ def linked(world: World, who: str) -> None:
 def test_it_is_understood(portal: World) -> None:
     from datetime import UTC, datetime
 
-    from portal.core.actor import system_act
+    from portal.core.actor import system_actor
 
     asked = identity.ask_provider(
-        system_act(datetime.now(UTC)), provider_id=portal.provider, setup=portal.setup
+        system_actor(datetime.now(UTC)), provider_id=portal.provider, setup=portal.setup
     )
     assert asked.problems == ()
     assert asked.keys >= 1

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from portal.core.errors import Conflict, NotFound, ProofNeeded, Refused
+from portal.core.errors import Conflict, NotFound, PortalError, ProofNeeded
 from portal.identity import service as identity
 from portal.identity.sso import discovery
-from portal.identity.sso.errors import REASONS, NotBelieved
+from portal.identity.sso.errors import REASONS, OidcError
 from portal.members.invitations.sso_adapter import Doors
 from tests.identity.sso.mock_provider import (
     CLIENT,
@@ -202,10 +202,10 @@ RESPONSES = {
 """How the browser comes back."""
 
 
-def refused(world: World, reason: str, act: Any) -> NotBelieved:
+def refused(world: World, reason: str, act: Any) -> OidcError:
     """*act* is refused for this reason, and nothing came of it."""
     assert reason in REASONS
-    with pytest.raises(NotBelieved) as caught:
+    with pytest.raises(OidcError) as caught:
         act()
     assert caught.value.reason == reason
     assert counts() == world.before
@@ -594,14 +594,16 @@ def test_linking_ends_with_another_person_signed_in(world: World) -> None:
 def test_linking_needs_a_proof_of_just_this(world: World) -> None:
     from dataclasses import replace
 
-    from portal.core.actor import Proof, about_of
+    from portal.core.actor import StepUpProof, step_up_binding
     from portal.core.permissions import Permission
 
     now = datetime.now(UTC)
     for proof in (
         None,
-        Proof(Permission.link_change, about_of("link", "0" * 32), now),
-        Proof(Permission.link_change, about_of("link", world.provider), now - timedelta(minutes=6)),
+        StepUpProof(Permission.link_change, step_up_binding("link", "0" * 32), now),
+        StepUpProof(
+            Permission.link_change, step_up_binding("link", world.provider), now - timedelta(minutes=6)
+        ),
     ):
         act = replace(world.signed_in(world.aya), proof=proof)
         with pytest.raises(ProofNeeded):
@@ -800,7 +802,7 @@ def test_there_are_enough_cases() -> None:
 
 def test_a_refusal_is_a_refusal() -> None:
     for reason in REASONS:
-        error = NotBelieved(reason)
-        assert isinstance(error, Refused)
+        error = OidcError(reason)
+        assert isinstance(error, PortalError)
         assert error.next.render("ja")
         assert error.status == 403

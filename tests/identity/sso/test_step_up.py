@@ -15,7 +15,7 @@ from portal.core.errors import NotFound
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
-from portal.identity.sso.errors import NotBelieved
+from portal.identity.sso.errors import OidcError
 from portal.members.invitations.sso_adapter import Doors
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import Lies
@@ -60,7 +60,7 @@ def again(world: World, act, token: str):
 
 
 def refused(reason: str, call, *given) -> None:
-    with pytest.raises(NotBelieved) as caught:
+    with pytest.raises(OidcError) as caught:
         call(*given)
     assert caught.value.reason == reason
 

@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import config, db
-from portal.core.actor import Factor, FactorKind, Proof, system_act
+from portal.core.actor import Factor, FactorKind, StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity import service as identity
@@ -42,7 +42,7 @@ def browser(world) -> Browser:
 def signed_in(world: World, person_id: str, seat: str | None = None) -> Browser:
     """A browser in which somebody is signed in, with two factors and a password to prove it by."""
     browser = Browser(world.app)  # type: ignore[attr-defined]
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     factors = [Factor(FactorKind.password, act.at), Factor(FactorKind.totp, act.at)]
 
     def enter(session, act):
@@ -68,7 +68,7 @@ def administrator(world: World) -> Browser:
             "id"
         ]
 
-    return signed_in(world, *db.run(make, system_act(datetime.now(UTC))))
+    return signed_in(world, *db.run(make, system_actor(datetime.now(UTC))))
 
 
 def away(browser: Browser, path: str) -> str:
@@ -390,7 +390,7 @@ def test_who_may(world, role, look, manage) -> None:
         made = identity.create_person(session, act, email="r@association.example", name="R", language="en")
         return made.id, insert(session, "seat", id=new_id(), person_id=made.id, member_id=None, roles=[role])["id"]  # fmt: skip
 
-    browser = signed_in(world, *db.run(make, system_act(datetime.now(UTC))))
+    browser = signed_in(world, *db.run(make, system_actor(datetime.now(UTC))))
     for path in (
         f"/members/{world.member}/sign-in",
         "/association/sign-in",
@@ -431,9 +431,9 @@ def test_members_see_nothing_of_it(world) -> None:
     ],
 )  # fmt: skip
 def test_what_is_not_taken(world, name, changes) -> None:
-    from portal.core.errors import Invalid
+    from portal.core.errors import ValidationError
 
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         world.add_provider(world.other, **changes)
     assert [one.where for one in caught.value.problems] == [name]
 
@@ -450,11 +450,11 @@ def test_a_domain_is_kept_in_one_form(world) -> None:
 
 
 def test_plain_http_only_on_ones_own_machine(world) -> None:
-    from portal.core.errors import Invalid
-    from portal.lib.http_client import Reach
+    from portal.core.errors import ValidationError
+    from portal.lib.http_client import EgressPolicy
 
-    world.setup = replace(world.setup, reach=Reach())
-    with pytest.raises(Invalid):
+    world.setup = replace(world.setup, reach=EgressPolicy())
+    with pytest.raises(ValidationError):
         world.add_provider(world.other)
 
 
@@ -478,15 +478,17 @@ def test_the_secret_is_not_in_the_database(world) -> None:
 
 @pytest.mark.hostile("oidc")
 def test_a_proof_for_one_provider_is_none_for_another(world) -> None:
-    from portal.core.actor import about_of
+    from portal.core.actor import step_up_binding
     from portal.core.errors import ProofNeeded
     from portal.core.permissions import Permission
 
     now = datetime.now(UTC)
     admin = world.signed_in(world.aya, member=None)
-    for about in ("", about_of("0" * 32), about_of("provider", world.member)):
+    for about in ("", step_up_binding("0" * 32), step_up_binding("provider", world.member)):
         act = replace(
-            admin, roles=frozenset({Role.administrator}), proof=Proof(Permission.provider_manage, about, now)
+            admin,
+            roles=frozenset({Role.administrator}),
+            proof=StepUpProof(Permission.provider_manage, about, now),
         )
         with pytest.raises(ProofNeeded):
             db.run(identity.disable_provider, act, provider_id=world.provider)

@@ -8,25 +8,25 @@ from typing import Any
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Act, Proof, system_act
+from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.sso import discovery
-from portal.lib.http_client import Reach
+from portal.lib.http_client import EgressPolicy
 from portal.members.invitations.sso_adapter import Doors
 from tests.application.rows import insert
 from tests.identity.sso.mock_provider import CLIENT, SECRET, SUBJECT, Hostile, Lies
 
 TOKEN = "t0ken" * 8 + "xyz"  # of the form that links have
 BROWSER = "b" * 43
-REACH = Reach(loopback=True)
+REACH = EgressPolicy(loopback=True)
 
 
-def stranger(at: datetime | None = None, **changes: Any) -> Act:
+def stranger(at: datetime | None = None, **changes: Any) -> Actor:
     """Somebody who is not signed in."""
     act = replace(
-        system_act(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
+        system_actor(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
     )
     return replace(act, **changes)
 
@@ -58,7 +58,7 @@ class World:
     def fill(self) -> "World":
         discovery.forget()
         self.server.lies = Lies()
-        db.run(self._fill, system_act(datetime.now(UTC)))
+        db.run(self._fill, system_actor(datetime.now(UTC)))
         self.provider = self.add_provider(self.member)
         db.run(self._link, stranger(), person_id=self.mina)
         self.before = counts()
@@ -83,7 +83,9 @@ class World:
 
     def add_provider(self, member: str | None, issuer: str = "", **changes: Any) -> str:
         """Another provider, as an administrator enters it."""
-        admin = stranger(roles=frozenset({Role.administrator}), proof=Proof(None, "", datetime.now(UTC)))
+        admin = stranger(
+            roles=frozenset({Role.administrator}), proof=StepUpProof(None, "", datetime.now(UTC))
+        )
         given = {
             "name": "Mizuki", "issuer": issuer or self.server.issuer, "client_id": CLIENT, "secret": SECRET,
             "domains": ["mizuki.example"], "max_age": timedelta(hours=12),
@@ -119,7 +121,7 @@ class World:
     # --- the browser ---
 
     def begin(
-        self, *, provider: str = "", browser: str = BROWSER, act: Act | None = None, **more: Any
+        self, *, provider: str = "", browser: str = BROWSER, act: Actor | None = None, **more: Any
     ) -> str:
         return identity.begin(
             act or stranger(),
@@ -130,7 +132,12 @@ class World:
         )
 
     def back(
-        self, response: dict[str, Any], *, provider: str = "", browser: str = BROWSER, act: Act | None = None
+        self,
+        response: dict[str, Any],
+        *,
+        provider: str = "",
+        browser: str = BROWSER,
+        act: Actor | None = None,
     ):
         return identity.finish(
             act or stranger(), provider_id=provider or self.provider, response=identity.Response(**response),
@@ -141,12 +148,12 @@ class World:
         """There and back."""
         return self.back(self.server.authorize(self.begin(**more)))
 
-    def signed_in(self, person_id: str, *, member: str | None = "") -> Act:
+    def signed_in(self, person_id: str, *, member: str | None = "") -> Actor:
         """An act of somebody who is signed in and has just proved it."""
         now = datetime.now(UTC)
         return stranger(
             now, person_id=person_id, member_id=self.member if member == "" else member,
-            roles=frozenset({Role.viewer}), proof=Proof(None, "", now),
+            roles=frozenset({Role.viewer}), proof=StepUpProof(None, "", now),
         )  # fmt: skip
 
     def link(self, person_id: str, **more: Any):

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import select, update
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
@@ -19,7 +19,7 @@ NEW = "seven crows above the harbour"
 
 @pytest.fixture
 def app(database, tmp_path):
-    act = system_act(datetime.now(UTC))
+    act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person,
         act,
@@ -115,7 +115,7 @@ def test_ending_sessions(app, browser):
         one.sign_in("aya@mizuki.example", PASSWORD)
     rows = db.read(
         lambda s, a: [row.id for row in s.scalars(select(SignInSession).order_by(SignInSession.created_at))],
-        system_act(datetime.now(UTC)),
+        system_actor(datetime.now(UTC)),
     )
     browser.post(f"/account/sessions/{rows[1]}/end", page="/account")
     assert "/sign-in" in other.where("/account")
@@ -132,7 +132,8 @@ def test_idle_sessions_are_over(browser):
     browser.sign_in("aya@mizuki.example", PASSWORD)
     past = datetime.now(UTC) - timedelta(minutes=31)
     db.run(
-        lambda s, a: s.execute(update(SignInSession).values(last_seen_at=past)), system_act(datetime.now(UTC))
+        lambda s, a: s.execute(update(SignInSession).values(last_seen_at=past)),
+        system_actor(datetime.now(UTC)),
     )
     assert "/sign-in" in browser.where("/account")
 

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.config import ROOT
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.identity import service as identity
 from portal.identity.people import passwords
@@ -22,13 +22,13 @@ EMAIL = "aya@mizuki.example"
 @pytest.fixture
 def person(database):
     return db.run(
-        identity.create_person, system_act(NOW - timedelta(days=3_650)), email=EMAIL, name="水城 彩", language="ja",
+        identity.create_person, system_actor(NOW - timedelta(days=3_650)), email=EMAIL, name="水城 彩", language="ja",
         password=PASSWORD,
     )  # fmt: skip
 
 
 def sign_in(password, at=NOW):
-    act = replace(system_act(at), roles=frozenset(), address="192.0.2.7")
+    act = replace(system_actor(at), roles=frozenset(), address="192.0.2.7")
     return identity.sign_in(act, email=EMAIL, password=password)
 
 

@@ -26,7 +26,7 @@ def printed(
     projection: Mapping[str, Any], schedule: bytes, *, embed: tuple[Mapping[str, Any], bytes]
 ) -> bytes:
     """The pages of one record with the files of another."""
-    attachments = letter._attachments(letter.Printed(embed[0]), embed[1])
+    attachments = letter._attachments(letter.LayoutContext(embed[0]), embed[1])
     with patch.object(letter, "_attachments", lambda *_: attachments):
         return letter_pdf(projection, schedule)
 

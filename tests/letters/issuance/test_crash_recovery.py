@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from portal import app, db
 from portal.audit import integrity, log
 from portal.audit.models import LogEntry
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.letters.issuance import service as issuance
@@ -87,15 +87,15 @@ def after_the_next_start(url, house, stage):
     db.use(database)
     try:
         log_problems = db.read(
-            lambda session, _act: integrity.check(session, house.log_key), system_act(at)
+            lambda session, _act: integrity.check(session, house.log_key), system_actor(at)
         ).problems
         db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
         while sealing_worker(house).run_once(at):
             pass
-        db.run(log.sign_checkpoint, system_act(at), key=house.log_key)
+        db.run(log.sign_checkpoint, system_actor(at), key=house.log_key)
         return [
             *map(str, log_problems),
-            *db.read(lambda session, _act: list(wrong_in(session, house)), system_act(at)),
+            *db.read(lambda session, _act: list(wrong_in(session, house)), system_actor(at)),
         ]
     finally:
         database.dispose()

@@ -19,7 +19,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit.models import LogEntry
 from portal.core.digest import digest_of
-from portal.core.errors import NotFound, Refused
+from portal.core.errors import NotFound, PortalError
 from portal.core.ids import new_id
 from portal.letters import service
 from portal.letters.issuance import service as issuance
@@ -112,7 +112,7 @@ def together(*presses, sabotaged=False):
         start.wait()
         try:
             results[place] = what()
-        except Refused as refused:
+        except PortalError as refused:
             results[place] = refused
         except Exception as error:  # kept for the assertion below
             results[place] = error
@@ -123,7 +123,7 @@ def together(*presses, sabotaged=False):
     for thread in threads:
         thread.join(120)
         assert not thread.is_alive()
-    broken = [one for one in results if isinstance(one, Exception) and not isinstance(one, Refused)]
+    broken = [one for one in results if isinstance(one, Exception) and not isinstance(one, PortalError)]
     assert sabotaged or not broken, broken
     return results
 
@@ -236,7 +236,7 @@ def test_forty_threads_press_every_button_of_the_last_hour(database, stage_of, h
 
 
 def _try(press):
-    with suppress(Refused):
+    with suppress(PortalError):
         press()
 
 
@@ -280,7 +280,7 @@ def withdrawal_against_issue(stage, house, *, patience=0.4):
 
 def test_a_withdrawal_is_in_time_or_after_the_issue(database, carried, house):
     _, (withdrawn, issued) = withdrawal_against_issue(carried, house)
-    assert withdrawn.signoff.after_number == (not isinstance(issued, Refused))
+    assert withdrawn.signoff.after_number == (not isinstance(issued, PortalError))
     *_, holds = everything(database)
     assert holds
 
@@ -289,7 +289,7 @@ def test_without_the_lock_they_would(database, carried, house, monkeypatch):
     no_lock(monkeypatch)
     meeting, results = withdrawal_against_issue(carried, house, patience=UNLOCKED)
     assert meeting.met == 2
-    assert not any(isinstance(one, Refused) for one in results)
+    assert not any(isinstance(one, PortalError) for one in results)
     issues, *_, holds = everything(database)
     assert issues
     assert not holds  # a letter that names a member who had withdrawn
@@ -318,7 +318,7 @@ def test_the_constraints_alone_keep_one_letter(carried, database, house, monkeyp
     meeting, results = two_issues(carried, house, database)
     assert meeting.met == 2
     assert len(issues_in(database)) == 1
-    assert len({one.id for one in results if not isinstance(one, Refused)}) == 1
+    assert len({one.id for one in results if not isinstance(one, PortalError)}) == 1
 
 
 def test_without_the_constraints_there_would_be_two(carried, database, house, monkeypatch):
@@ -357,7 +357,7 @@ def unseen_withdrawal(stage):
 @pytest.mark.asvs("2.3.1")
 def test_the_count_is_made_again_when_the_letter_is_reserved(carried, database, house):
     unseen_withdrawal(carried)
-    with pytest.raises(Refused, match="quorum no longer holds"):
+    with pytest.raises(PortalError, match="quorum no longer holds"):
         db.run(issuance.reserve, carried.staff, letter_id=carried.letter_id, house=house)
     assert not everything(database)[0]
 

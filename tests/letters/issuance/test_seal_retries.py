@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import app, db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.jobs import queue
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Issue, IssueState
@@ -52,18 +52,18 @@ def test_sealing_is_tried_until_it_works(reserved, house, monkeypatch):
         for _ in range(queue.ATTEMPTS + 2):
             worker.run_once(at)
             at += timedelta(hours=2)
-        assert any("the disk is full" in line for line in bad(system_act(at), house))
+        assert any("the disk is full" in line for line in bad(system_actor(at), house))
     assert state() is IssueState.reserved
     worker.drain(at)
     assert state() is IssueState.sealed
-    assert bad(system_act(at), house) == []
+    assert bad(system_actor(at), house) == []
 
 
 def test_asking_again_for_a_reserved_letter_seals_it_at_once(reserved, house):
     worker, at = app.make_worker(house), reserved.staff.at
     for _ in range(queue.ATTEMPTS):  # as in an installation where such jobs were still given up
-        taken = db.run(queue.claim, system_act(at), owner="x", kinds=(issuance.SEAL,))
-        db.run(queue.fail, system_act(at), taken=taken, owner="x", error="the disk is full")
+        taken = db.run(queue.claim, system_actor(at), owner="x", kinds=(issuance.SEAL,))
+        db.run(queue.fail, system_actor(at), taken=taken, owner="x", error="the disk is full")
         at += timedelta(hours=2)
     at = reserved.staff.at + timedelta(hours=1)
     worker.drain(at)

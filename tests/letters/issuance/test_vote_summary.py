@@ -12,7 +12,7 @@ from portal.letters.issuance import vote_summary
 from portal.letters.pdf.certificate import certificate_pdf
 from portal.letters.record.schema import Edition, ScheduledWork, project
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import Voice, Voter, evaluate, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate, parse_rule
 from tests.letters.pdf.test_certificate import alternatives
 from tests.letters.world import open_test_house
 from tests.lib.pdf.poppler import squeezed, text_of
@@ -52,7 +52,7 @@ def test_conditions_with_their_parts():
     rule = parse_rule(
         {"kind": "any", "of": [{"kind": "count", "at_least": 2}, {"kind": "declines_at_most", "at_most": 0}]}
     )
-    verdict = evaluate(rule, [Voter("a", "film"), Voter("b", "film")], {"a": Voice.approve})
+    verdict = evaluate(rule, [Voter("a", "film"), Voter("b", "film")], {"a": VoteChoice.approve})
     found = vote_summary.conditions_of(verdict.conditions, ("en", "ja"))
     assert [(one["have"], one["need"], one["met"], one["depth"]) for one in found] == [
         (1, 1, True, 0), (1, 2, False, 1), (0, 0, True, 1),

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.config import ROOT
-from portal.core.errors import Refused
+from portal.core.errors import PortalError
 from portal.letters.issuance import service as issuance
 from portal.letters.pdf.letter import letter_pdf
 from portal.letters.seal.signer import seal_pdf
@@ -180,7 +180,7 @@ def carried(sqlite_database, stage_of):
 @pytest.mark.parametrize("name", ["試験 花子🎬", "Hanako \u202enekihS"])
 def test_an_officer_whose_name_cannot_be_printed_is_told_before_signing(carried, name):
     call(carried, name)
-    with pytest.raises(Refused, match="cannot be printed in the letter"):
+    with pytest.raises(PortalError, match="cannot be printed in the letter"):
         carried.countersign()
 
 
@@ -190,7 +190,7 @@ def test_no_number_is_taken_for_a_letter_that_cannot_be_printed(carried, tmp_pat
     monkeypatch.setattr("portal.signoffs.countersign._refuse_unprintable", lambda _texts: None)
     carried.countersign()
     house = open_test_house(tmp_path / "house")
-    with pytest.raises(Refused, match=r"花子🎬.*U\+1F3AC"):
+    with pytest.raises(PortalError, match=r"花子🎬.*U\+1F3AC"):
         db.run(issuance.reserve, carried.staff, letter_id=carried.letter_id, house=house)
     assert (
         db.read(

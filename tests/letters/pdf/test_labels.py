@@ -8,18 +8,18 @@ import pytest
 from portal.letters.pdf.labels import (
     KINDS,
     WORDS,
-    both,
     counted,
     dated,
     instant,
     kind,
+    label,
     language_word,
+    multilingual_label,
     part_word,
     reiwa,
     western,
-    word,
 )
-from portal.letters.pdf.page_template import Printed, addressee_lines
+from portal.letters.pdf.page_template import LayoutContext, addressee_lines
 from portal.lib.pdf.text.font_fallback import check_text
 
 
@@ -90,9 +90,9 @@ def test_instants_are_said_in_utc_whatever_they_are_written_in():
 
 
 def test_said_once_where_both_languages_say_the_same():
-    assert both("reference", ["en", "ja"]) == "Reference / 文書番号"
-    assert both("reference", ["ja"]) == "文書番号"
-    assert word("reference", "fr") == "Reference"
+    assert multilingual_label("reference", ["en", "ja"]) == "Reference / 文書番号"
+    assert multilingual_label("reference", ["ja"]) == "文書番号"
+    assert label("reference", "fr") == "Reference"
 
 
 def test_kinds():
@@ -159,6 +159,6 @@ def test_the_addressee_is_addressed_once(office, person, english, japanese):
         },
     }
     for language, lines in (("en", english), ("ja", japanese)):
-        block = addressee_lines(Printed(record), language)
+        block = addressee_lines(LayoutContext(record), language)
         assert [line for line, _ in block] == [*lines, "1 Model Way"]
         assert [strong for _, strong in block] == [True] + [False] * len(lines)

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
 from portal.letters.models import LetterNumber
 from portal.letters.seal.signer import BadSealKey, load_sealer
@@ -19,7 +19,7 @@ from tests.signoffs.stage import AT
 from tests.signoffs.views.test_voting import site  # noqa: F401 - the fixture
 
 
-def house_with(tmp_path, ends) -> House:
+def house_with(tmp_path, ends) -> Installation:
     """A house whose seal's certificate is valid until *ends*."""
     with Authorities() as here:
         p12 = here.p12(tmp_path / "seal.p12", "open", ends=ends)

@@ -18,10 +18,10 @@ from portal.lib.charts.bars import (
     year_bins,
     years,
 )
-from portal.lib.charts.shapes import Said, fit, measure, whole_steps, wrap
+from portal.lib.charts.shapes import ChartLabels, fit, measure, whole_steps, wrap
 from tests.lib.pdf.images import of, parsed, sound, texts
 
-SAID = Said("approvals", "Approvals <over> time", "7 of 12 & counting")
+SAID = ChartLabels("approvals", "Approvals <over> time", "7 of 12 & counting")
 NAMES = ("approve", "other answers", "no answer yet", "not taking part")
 KEY = {"have": "now", "possible": "if all approve", "need": "needed"}
 LABELS = st.text(st.sampled_from("abcWi 「」、。アニメ制作<&>\"'é"), max_size=90)

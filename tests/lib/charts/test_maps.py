@@ -8,12 +8,12 @@ import pytest
 from babel.core import Locale
 
 from portal.lib.charts.maps import WORLD, is_drawn, territories
-from portal.lib.charts.shapes import Said, box_of, overlap
+from portal.lib.charts.shapes import ChartLabels, box_of, overlap
 from portal.lib.charts.svg import svg
 from portal.works.fields.territories import codes
 from tests.lib.pdf.images import of, parsed, sound, texts
 
-SAID = Said("territories", "Territories & <works>", "Japan 9")
+SAID = ChartLabels("territories", "Territories & <works>", "Japan 9")
 
 
 def test_the_shapes_are_those_of_the_list():

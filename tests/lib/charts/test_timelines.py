@@ -8,13 +8,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.lib.charts.bars import NARROW, WIDE
-from portal.lib.charts.shapes import Said, box_of, overlap
+from portal.lib.charts.shapes import ChartLabels, box_of, overlap
 from portal.lib.charts.svg import svg
 from portal.lib.charts.timelines import Approvals, Event, Rung, Words, ladder, signoffs_over_time, timeline
 from tests.lib.pdf.images import of, sound, texts
 
 OPENED = datetime(2026, 11, 1, 9, tzinfo=ZoneInfo("Asia/Tokyo"))
-SAID = Said("approvals", "Approvals <over> time", "7 of 12 & counting")
+SAID = ChartLabels("approvals", "Approvals <over> time", "7 of 12 & counting")
 WORDS = Words("7 approvals", "quorum 8", "deadline Nov 15", lambda at: f"{at:%b} {at.day}")
 BOTH = pytest.mark.parametrize("width", [NARROW, WIDE, 640.0])
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from portal.lib.pdf.canvas import Sheet
+from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.images import Unusable, read_png
 from portal.lib.pdf.metadata import About
 
@@ -28,7 +28,7 @@ def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) 
 
 
 def drawn(data: bytes) -> bytes:
-    sheet = Sheet(ABOUT)
+    sheet = PdfCanvas(ABOUT)
     with sheet.marked(sheet.tags.root.add("Figure", alternative="A pattern")):
         sheet.picture(50, 400, 200, 100, read_png(data))
     return sheet.finish()
@@ -55,7 +55,7 @@ def test_the_compressed_lines_are_those_of_the_file() -> None:
 
 
 def test_same_picture_same_bytes_and_one_copy() -> None:
-    sheet, picture = Sheet(ABOUT), read_png(png(50, 50))
+    sheet, picture = PdfCanvas(ABOUT), read_png(png(50, 50))
     sheet.picture(50, 400, 200, 100, picture)
     sheet.next_page()
     sheet.picture(50, 400, 200, 100, picture, part=(0.2, 0.8))

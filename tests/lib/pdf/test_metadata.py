@@ -13,7 +13,7 @@ from lxml import etree
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.config import ROOT
-from portal.lib.pdf.canvas import Sheet, serif
+from portal.lib.pdf.canvas import PdfCanvas, serif
 from portal.lib.pdf.icc import srgb
 from portal.lib.pdf.metadata import About, Attachment
 from tests.lib.pdf.poppler import checked
@@ -28,7 +28,7 @@ def each(array):
 
 
 def document():
-    sheet = Sheet(ABOUT)
+    sheet = PdfCanvas(ABOUT)
     for page in (1, 2):
         heading = sheet.tags.root.add("H1")
         sheet.bookmark(f"第{page}章", 800)

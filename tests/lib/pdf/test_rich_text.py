@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.lib.pdf.canvas import Sheet, serif
+from portal.lib.pdf.canvas import PdfCanvas, serif
 from portal.lib.pdf.pagination import Frame, Text, draw, paginate
 from portal.lib.pdf.rich_text import Piece, Styled, emphasis, superior
 from portal.lib.pdf.text.line_breaks import NO_END, NO_START
@@ -29,7 +29,7 @@ def styled(*pieces, language="ja", **options):
 
 
 def printed(blocks):
-    sheet = Sheet(ABOUT)
+    sheet = PdfCanvas(ABOUT)
     draw(sheet, paginate(blocks, FRAME), FRAME, lambda *_: None)
     return sheet.finish()
 

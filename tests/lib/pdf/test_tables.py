@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from portal.lib.pdf.canvas import Sheet, sans, serif
+from portal.lib.pdf.canvas import PdfCanvas, sans, serif
 from portal.lib.pdf.metadata import About
 from portal.lib.pdf.pagination import Frame, draw, paginate
 from portal.lib.pdf.tables import Cell, Column, Group, Look, Table
@@ -22,7 +22,7 @@ def table(rows, tagged="cells"):
 
 
 def printed(block):
-    sheet = Sheet(About("Table", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
+    sheet = PdfCanvas(About("Table", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
     draw(sheet, paginate([block], FRAME), FRAME, lambda *_: None)
     return sheet.finish()
 

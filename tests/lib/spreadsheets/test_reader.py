@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from portal.lib.spreadsheets.csv_reader import decode
-from portal.lib.spreadsheets.reader import How, open_table
+from portal.lib.spreadsheets.reader import ReadOptions, open_table
 from portal.lib.spreadsheets.sandbox.protocol import BLOCK, choose
 from portal.lib.spreadsheets.sandbox.safe_zip import Refused, archive_of, parts_of
 from portal.lib.spreadsheets.sandbox.sheet_bounds import Extent
@@ -38,7 +38,7 @@ def filled(given_rows):
 def test_text_comes_out_as_it_went_in(given_rows):
     out = io.StringIO(newline="")
     csv.writer(out, quoting=csv.QUOTE_ALL).writerows(given_rows)
-    table = open_table(out.getvalue().encode("utf-8-sig"), How(separator=","), max_rows=9)
+    table = open_table(out.getvalue().encode("utf-8-sig"), ReadOptions(separator=","), max_rows=9)
     assert [row[: len(filled(given_rows)[0])] for row in cells(table)] == filled(given_rows)
     assert list(table.grid.lines) == [n for n, row in enumerate(given_rows, start=1) if any(row)]
 

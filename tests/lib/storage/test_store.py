@@ -9,7 +9,7 @@ import pytest
 from flask import Flask
 from flask_babel import Babel
 
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound
 from portal.core.permissions import Role
@@ -77,8 +77,8 @@ def test_who_knows_a_digest_elsewhere_cannot_open_it_here(store: FileStore):
 def test_only_old_files_that_no_row_names_are_swept_away_and_only_in_the_end(store: FileStore):
     kept, orphan = store.put(b"kept"), store.put(b"orphan")
     assert store.sweep(lambda: {kept}, NOW + SAFE - timedelta(minutes=5)) == 0
-    assert not store.may_have_orphans(system_act(NOW))
-    assert store.may_have_orphans(system_act(WEEKS))
+    assert not store.may_have_orphans(system_actor(NOW))
+    assert store.may_have_orphans(system_actor(WEEKS))
     assert store.sweep(lambda: {kept}, NOW + SAFE + timedelta(hours=5)) == 1
     assert name(orphan) not in {one.name for one in store.place.names()}
     assert store.get(orphan) == b"orphan"  # brought back
@@ -170,7 +170,7 @@ def test_the_portal_has_its_files_where_the_settings_say(bucket: str, tmp_path):
     assert not (tmp_path / "files").exists()
     word = Waiting(house.passing).of(make_act(Role.manager, member_id="a" * 32)).put(b"a Word file")
     assert not house.passing.sound(word)
-    Waiting(house.passing).sweep(system_act(NOW + timedelta(hours=30)))
+    Waiting(house.passing).sweep(system_actor(NOW + timedelta(hours=30)))
     assert not any("word/" in one.name for one in house.passing.place.names())
 
 

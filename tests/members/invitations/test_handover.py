@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -18,7 +18,7 @@ from tests.support.sessions import begin
 
 @pytest.fixture
 def world(database, inbox):
-    db.run(members.set_association, system_act(AT), **ASSOCIATION)
+    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     return World()
 
 
@@ -31,7 +31,7 @@ def accept(name="次 の人"):
     accepted = db.run(
         members.accept_invitation, stranger, token=_newest_token(), name=name, password=PASSWORD
     )
-    return db.read(lambda s, _a: members.seat(s, accepted.seat_id), system_act(AT))
+    return db.read(lambda s, _a: members.seat(s, accepted.seat_id), system_actor(AT))
 
 
 def test_the_colleague_goes_on_and_the_seat_ends(world):
@@ -56,7 +56,7 @@ def test_the_colleague_goes_on_and_the_seat_ends(world):
         world.member.id,
     )
     assert world.now().ended_at == AT
-    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_act(AT)) is None
+    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
 
 
 @pytest.mark.parametrize("who", ["manager", "staff"])
@@ -110,9 +110,9 @@ def test_two_managers_who_end_each_other_leave_one(world):
 
 
 def test_what_is_refused(world):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         hand_over(world.manager, world.seat, "CLERK@mizuki.example")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         hand_over(world.manager, world.seat, "no address")
     other = make_member("b", "B Inc.", "", "")
     theirs = give_seat(make_person("x@b.example", "X"), other, Role.viewer)

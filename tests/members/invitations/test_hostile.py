@@ -10,8 +10,8 @@ import pytest
 from sqlalchemy import select, update
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Invalid, NotFound, Refused
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, NotFound, PortalError, ValidationError
 from portal.core.permissions import Role
 from portal.identity.rate_limits import LIMITS
 from portal.members import service as members
@@ -73,7 +73,7 @@ def test_accepted_declined_and_redirected_at_once(house, inbox):
         try:
             how()
             outcomes.append("done")
-        except Refused as error:
+        except PortalError as error:
             outcomes.append(error)
 
     ways = (
@@ -112,7 +112,7 @@ def test_the_old_link_after_a_resending_and_after_a_reminder(house, inbox):
     tokens(inbox)
     db.run(members.resend_invitation, staff(), invitation_id=offered.id)
     deliver_due(AT)
-    members.remind_due(system_act(AT + timedelta(days=3)))
+    members.remind_due(system_actor(AT + timedelta(days=3)))
     newest = [token for token in tokens(inbox) if _is_known(token)]
     assert len(newest) == 1
     for token in set(tokens(inbox)) - set(newest):
@@ -187,7 +187,8 @@ def test_the_member_has_left(house, inbox):
     invite(house)
     (token,) = tokens(inbox)
     db.run(
-        lambda s, a: s.execute(update(Member).where(Member.id == house.id).values(left_at=AT)), system_act(AT)
+        lambda s, a: s.execute(update(Member).where(Member.id == house.id).values(left_at=AT)),
+        system_actor(AT),
     )
     with pytest.raises(Conflict, match="no longer a member"):
         accept(token)
@@ -196,7 +197,7 @@ def test_the_member_has_left(house, inbox):
 
 
 def test_the_first_administrators_link_used_again(database, inbox):
-    act = system_act(AT)
+    act = system_actor(AT)
     token = db.run(members.create_first_administrator, act, email="a@alliance.example", name="A")
     accept(token, name="A")
     with pytest.raises(Conflict):
@@ -224,13 +225,13 @@ SMUGGLED = (
 
 @pytest.mark.parametrize("name", SMUGGLED, ids=range(len(SMUGGLED)))
 def test_a_name_with_line_breaks_or_direction_marks(house, inbox, name):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         invite(house, name=name)
     invite(house)
     (token,) = tokens(inbox)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         accept(token, name=name)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(members.redirect_invitation, stranger(), token=token, name=name, email="x@mizuki.example")
 
 
@@ -243,12 +244,12 @@ def test_a_name_with_line_breaks_or_direction_marks(house, inbox, name):
 def test_an_address_with_a_header_in_it(house, inbox, address):
     try:
         invite(house, email=address)
-    except Invalid:
+    except ValidationError:
         pass
     else:
         assert address.strip() == "a@mizuki.example"  # only space around it, which is cut off
     offered = invite(house)
-    with pytest.raises(Refused):
+    with pytest.raises(PortalError):
         db.run(members.correct_address, staff(), invitation_id=offered.id, email=address.replace("a@", "a@@"))
     for text in _mails(inbox):
         assert "elsewhere.example" not in text
@@ -270,9 +271,9 @@ def test_more_roles_and_another_member_in_the_form(app, at_staff_desk, tmp_path)
         path, answer="accept", name="水城 彩", password=PASSWORD, roles=["signatory", "manager", "administrator"],
         member_id=other.id, member=other.id, email="admin@alliance.example", by_staff="1", authority="CEO",
     )  # fmt: skip
-    (seat,) = db.read(members.list_seats, system_act(NOW), member_id=member.id)
+    (seat,) = db.read(members.list_seats, system_actor(NOW), member_id=member.id)
     assert (seat.granted, seat.email) == ({Role.viewer}, "aya@mizuki.example")
-    assert db.read(members.list_seats, system_act(NOW), member_id=other.id) == ()
+    assert db.read(members.list_seats, system_actor(NOW), member_id=other.id) == ()
 
 
 def test_looking_prefetching_and_asking_for_the_head_do_nothing(app, at_staff_desk, tmp_path):
@@ -352,7 +353,7 @@ def test_no_page_export_or_log_line_tells_the_token(app, at_staff_desk, tmp_path
     member = make_member()
     path = offered_at(at_staff_desk, tmp_path, member)
     token = path.rpartition("/")[2]
-    (sent,) = db.read(members.list_invitations, system_act(NOW), member_id=member.id)
+    (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     Browser(app).get(path)
     pages = [rule.rule for rule in app.url_map.iter_rules() if "GET" in rule.methods and not rule.arguments]
     pages += [f"/members/{member.id}", f"/invitations/{sent.id}", f"/invitations/{sent.id}/address"]
@@ -375,7 +376,7 @@ def test_no_page_export_or_log_line_tells_the_token(app, at_staff_desk, tmp_path
 def _signed_in(app, person):
     from tests.support.sessions import client_for
 
-    (seat,) = db.read(lambda s, a: members.seats_of(s, person.id), system_act(NOW))
+    (seat,) = db.read(lambda s, a: members.seats_of(s, person.id), system_actor(NOW))
     return client_for(app, person.id, seat.id)
 
 
@@ -423,7 +424,7 @@ def test_the_outbox_holds_the_link_encrypted_and_wipes_it(house, inbox, end):
             from tests.notifications.test_bounces import report
 
             found = bounces.take_bounces(
-                system_act(AT), report(f"<{message.id}@x>", diagnostic=f"550 {link}")
+                system_actor(AT), report(f"<{message.id}@x>", diagnostic=f"550 {link}")
             )
             assert found.marked == 1
     (after,) = _messages()
@@ -447,7 +448,7 @@ def _refusing(words):
 def test_reminders_do_not_leave_a_link_behind(house, inbox):
     invite(house)
     deliver_due(AT)
-    members.remind_due(system_act(AT + timedelta(days=3)))
-    offered = db.read(members.list_invitations, system_act(AT), member_id=house.id)[0]
+    members.remind_due(system_actor(AT + timedelta(days=3)))
+    offered = db.read(members.list_invitations, system_actor(AT), member_id=house.id)[0]
     db.run(members.revoke_invitation, staff(), invitation_id=offered.id)
     assert [one.secret for one in _messages()] == [None, None]

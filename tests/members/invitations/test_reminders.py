@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Role
 from portal.members import service as members
@@ -23,11 +23,11 @@ DAY = timedelta(days=1)
 
 
 def one(house):
-    return db.read(members.list_invitations, system_act(AT), member_id=house.id)[0]
+    return db.read(members.list_invitations, system_actor(AT), member_id=house.id)[0]
 
 
 def remind_at(at):
-    sent = members.remind_due(system_act(at))
+    sent = members.remind_due(system_actor(at))
     deliver_due(at)
     return sent
 
@@ -86,7 +86,7 @@ def test_an_answer_a_withdrawal_or_the_switch_stops_them(house, inbox):
 
 def test_what_was_not_delivered_is_not_reminded_of(house, inbox):
     invite(house)  # still queued
-    assert members.remind_due(system_act(AT + 3 * DAY)) == 0
+    assert members.remind_due(system_actor(AT + 3 * DAY)) == 0
 
 
 def test_two_workers_send_one_reminder(house, inbox):
@@ -97,7 +97,7 @@ def test_two_workers_send_one_reminder(house, inbox):
 
     def work():
         barrier.wait()
-        sent.append(db.run(members.send_reminder, system_act(AT + 3 * DAY), invitation_id=offered.id))
+        sent.append(db.run(members.send_reminder, system_actor(AT + 3 * DAY), invitation_id=offered.id))
 
     threads = [threading.Thread(target=work) for _ in range(3)]
     [thread.start() for thread in threads]
@@ -124,7 +124,7 @@ def test_the_association_chooses_the_days(house, inbox):
     from tests.members.conftest import ASSOCIATION
 
     db.run(
-        members.set_association, system_act(AT), **ASSOCIATION, choices={"invitation_reminders": []}
+        members.set_association, system_actor(AT), **ASSOCIATION, choices={"invitation_reminders": []}
     )  # fmt: skip
     invite(house)
     deliver_due(AT)
@@ -205,7 +205,7 @@ def test_whose_tasks_they_are(house, inbox):
 def test_the_associations_own_are_its_administrators(house, inbox):
     db.run(
         members.invite,
-        system_act(AT),
+        system_actor(AT),
         email="a@alliance.example",
         name="",
         roles=[Role.auditor],

@@ -8,8 +8,8 @@ import pytest
 from sqlalchemy import select
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Refused
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, NotFound, PortalError, ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -25,7 +25,7 @@ ALL = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
 
 @pytest.fixture
 def house(database, inbox):
-    db.run(members.set_association, system_act(AT), **ASSOCIATION)
+    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     return make_member()
 
 
@@ -37,7 +37,7 @@ def invite(member, act=None, email="aya@mizuki.example", roles=ALL, **more):
     values = {"name": "水城 彩", "authority": "General Counsel", "language": "ja", **more}
     return db.run(
         members.invite,
-        act or system_act(AT),
+        act or system_actor(AT),
         email=email,
         roles=roles,
         member_id=member and member.id,
@@ -117,7 +117,7 @@ def test_many_clicks_at_once_make_one_person_and_one_seat(house, inbox):
         barrier.wait()
         try:
             outcomes.append(accept(token).seat_id)
-        except Refused as error:
+        except PortalError as error:
             outcomes.append(error)
 
     threads = [threading.Thread(target=click) for _ in range(4)]
@@ -191,7 +191,7 @@ def test_links_that_never_were(house, inbox, token):
 def test_a_bad_password_or_name_leaves_it_pending(house, inbox, values, where):
     invite(house, name="")
     (token,) = tokens(inbox)
-    with pytest.raises(Invalid) as refusal:
+    with pytest.raises(ValidationError) as refusal:
         accept(token, **values)
     assert where in [problem.where for problem in refusal.value.problems]
     assert read(token).state == "pending"
@@ -266,7 +266,7 @@ def test_who_may_invite_whom(house, inbox):
 
 @pytest.mark.parametrize(("values", "where"), [({"email": "nobody"}, "email"), ({"authority": " "}, "authority"), ({"name": "x" * 201}, "name"), ({"authority": "x" * 501}, "authority")])  # fmt: skip
 def test_bad_invitations(house, inbox, values, where):
-    with pytest.raises(Invalid) as refusal:
+    with pytest.raises(ValidationError) as refusal:
         invite(house, **values)
     assert [problem.where for problem in refusal.value.problems] == [where]
 
@@ -294,13 +294,13 @@ def test_the_list_shows_what_became_of_the_mail(house, inbox):
 def test_the_first_administrator(database, inbox):
     lost = db.run(
         members.create_first_administrator,
-        system_act(AT),
+        system_actor(AT),
         email="sakura@alliance.example",
         name="雲野 さくら",
     )
     token = db.run(
         members.create_first_administrator,
-        system_act(AT),
+        system_actor(AT),
         email="sakura@alliance.example",
         name="雲野 さくら",
     )
@@ -310,7 +310,7 @@ def test_the_first_administrator(database, inbox):
     seat = db.read(lambda s, a: members.seat(s, accepted.seat_id), stranger())
     assert (seat.member_id, seat.roles) == (None, {Role.administrator, Role.case_manager})
     with pytest.raises(Conflict):
-        db.run(members.create_first_administrator, system_act(AT), email="b@alliance.example", name="B")
+        db.run(members.create_first_administrator, system_actor(AT), email="b@alliance.example", name="B")
     with pytest.raises(NotFound):
         db.run(
             members.create_first_administrator,

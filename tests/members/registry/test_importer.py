@@ -3,7 +3,7 @@
 import pytest
 
 from portal import db
-from portal.core.errors import Invalid, Stale
+from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.members import service as members
 from tests.conftest import make_act
@@ -42,7 +42,7 @@ def test_nothing_is_overwritten_unseen(database):
     seen = plan(mine).digest
     take(theirs, plan(theirs).digest)
     for shown in (seen, None):
-        with pytest.raises(Stale):
+        with pytest.raises(StaleDataError):
             take(mine, shown)
 
 
@@ -57,6 +57,6 @@ def test_nothing_is_overwritten_unseen(database):
 def test_what_the_registry_cannot_take_is_said_with_its_line(database, rows, where):
     take(THERE)
     text = f"code,name,category,corporate number\n{rows}\n"
-    with pytest.raises(Invalid) as refusal:
+    with pytest.raises(ValidationError) as refusal:
         take(text, plan(text).digest)
     assert [one.where for one in refusal.value.problems] == [where]

@@ -4,8 +4,8 @@ import pytest
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.members.dto import original_language
@@ -30,7 +30,7 @@ def test_enter_and_edit(database):
     )
     changed = db.run(members.edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
     assert (changed.names["ja"], changed.reading, changed.weight) == ("水城株式会社", "ミズキ", 3)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(members.edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
     kinds = [entry.kind for entry in db.read(log.entries, make_act(Role.auditor))]
     assert kinds == ["members:member:edited", "members:member:entered"]
@@ -45,7 +45,7 @@ def test_what_identifies_a_member_belongs_to_one(database, field):
 
 
 def test_bad_values_are_all_named(database):
-    with pytest.raises(Invalid) as refusal:
+    with pytest.raises(ValidationError) as refusal:
         make_member(kana="", category="", country="XX")
     assert {problem.where for problem in refusal.value.problems} == {"category", "country"}
 
@@ -96,7 +96,7 @@ def test_import_enters_all_and_may_be_repeated(database):
 
 
 def test_import_enters_nothing_where_one_row_is_bad(database):
-    with pytest.raises(Invalid) as refusal:
+    with pytest.raises(ValidationError) as refusal:
         db.run(members.import_members, STAFF, data=(CSV + "c,,,,film,US,\n").encode())
     assert refusal.value.problems[0].where == "line 4, column name_en"
     assert db.read(members.list_members, STAFF) == ()
@@ -159,12 +159,12 @@ def test_the_association(database):
     assert db.read(lambda session, act: members.association(session), STAFF) == first
     again = db.run(members.set_association, STAFF, **{**ASSOCIATION, "code": "NEW"}, shown=first.digest)
     assert again.code == "NEW"
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(members.set_association, STAFF, **ASSOCIATION, shown=first.digest)
-    with pytest.raises(Invalid) as refusal:
+    with pytest.raises(ValidationError) as refusal:
         db.run(
             members.set_association,
-            system_act(AT),
+            system_actor(AT),
             **{**ASSOCIATION, "code": "f c", "contact": "no", "names": {}, "order_rule": "x"},
         )
     assert {problem.where for problem in refusal.value.problems} == {"code", "contact", "names", "order_rule"}

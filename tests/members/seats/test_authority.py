@@ -3,8 +3,8 @@
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Forbidden, Invalid
+from portal.core.actor import system_actor
+from portal.core.errors import Forbidden, ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -22,7 +22,7 @@ from tests.members.conftest import (
 
 
 def now(seat_id):
-    return db.read(lambda s, _a: members.seat(s, seat_id), system_act(AT))
+    return db.read(lambda s, _a: members.seat(s, seat_id), system_actor(AT))
 
 
 def rename(person, name):
@@ -55,10 +55,10 @@ def test_a_case_manager_does_not_manage_the_associations_seats(database, role):
 
 
 def test_nor_its_invitations(database, inbox):
-    db.run(members.set_association, system_act(AT), **ASSOCIATION)
+    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     sent = db.run(
         members.invite,
-        system_act(AT),
+        system_actor(AT),
         email="o@alliance.example",
         name="",
         roles=[Role.officer],
@@ -79,7 +79,7 @@ def test_nor_its_invitations(database, inbox):
 def test_a_signatory_always_has_an_authority(database):
     member, person = make_member(), make_person()
     for authority in ("", "  "):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             give_seat(person, member, Role.signatory, authority=authority)
 
 
@@ -96,9 +96,9 @@ def test_a_renamed_signatory_signs_nothing_until_verified_again(database, inbox)
     renamed = now(seat.id)
     assert renamed.unverified
     assert renamed.roles == {Role.viewer}
-    chosen, _ = db.read(lambda s, _a: members.seat_for_session(s, person.id, seat.id), system_act(AT))
+    chosen, _ = db.read(lambda s, _a: members.seat_for_session(s, person.id, seat.id), system_actor(AT))
     assert chosen.roles == {Role.viewer}
-    assert db.read(lambda s, _a: members.live_seats(s, member.id, Role.signatory), system_act(AT)) == ()
+    assert db.read(lambda s, _a: members.live_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
     boss = make_act(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
     staff = act_of(make_person("s@alliance.example", "局"), Role.case_manager)
     again = verified(seat, boss, staff).seat
@@ -116,7 +116,7 @@ def test_a_renamed_officer_does_not_countersign(database):
 
 def test_who_accepts_under_another_name_than_invited_is_verified_first(database, inbox):
     """Staff vouched for the name they wrote, not for whatever is typed under the link."""
-    db.run(members.set_association, system_act(AT), **ASSOCIATION)
+    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     member = make_member()
     staff = act_of(make_person("s@alliance.example"), Role.case_manager)
     seats = {}

@@ -8,8 +8,8 @@ import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
 from portal import db
-from portal.core.actor import Proof, about_of, system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Stale
+from portal.core.actor import StepUpProof, step_up_binding, system_actor
+from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
@@ -60,7 +60,7 @@ class World:
         self.colleague = act_of(self.second, Role.case_manager)
 
     def now(self, seat=None, at=AT):
-        return db.read(lambda s, _a: members.seat(s, (seat or self.seat).id), system_act(at))
+        return db.read(lambda s, _a: members.seat(s, (seat or self.seat).id), system_actor(at))
 
 
 @pytest.fixture
@@ -134,7 +134,7 @@ def test_a_question_is_asked_and_answered_before_the_decision(world):
         "application/pdf",
         "image/png",
     ]  # the same file counts once
-    with pytest.raises(Stale):  # staff has not read the answer
+    with pytest.raises(StaleDataError):  # staff has not read the answer
         verify(world.staff, claimed)
     assert verify(world.staff, answered).state == "verified"
     for late in (
@@ -150,7 +150,7 @@ def test_a_question_is_asked_and_answered_before_the_decision(world):
 def test_a_refusal_says_why_and_leaves_what_is_verified(world):
     standing = verified(world.seat, world.manager, world.staff)
     second = claim(world.manager, world.seat, words="Director")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         refuse(world.staff, second, reason=" ")
     assert refuse(world.staff, second).state == "refused"
     assert world.now().standing.id == standing.id
@@ -207,7 +207,7 @@ def test_nor_through_a_second_account_that_bears_his_name(world):
 
 
 def test_nor_by_an_invitation_to_a_second_address(world):
-    db.run(members.set_association, system_act(AT), names={"en": "Fictional Content Alliance"}, code="FCA",
+    db.run(members.set_association, system_actor(AT), names={"en": "Fictional Content Alliance"}, code="FCA",
            address={}, contact="office@alliance.example")  # fmt: skip
     from tests.members.conftest import PASSWORD
 
@@ -218,7 +218,7 @@ def test_nor_by_an_invitation_to_a_second_address(world):
     token = _newest_token()
     stranger = replace(make_act(at=AT), person_id=None)
     accepted = db.run(members.accept_invitation, stranger, token=token, name="社長 一郎", password=PASSWORD)
-    seat = db.read(lambda s, _a: members.seat(s, accepted.seat_id), system_act(AT))
+    seat = db.read(lambda s, _a: members.seat(s, accepted.seat_id), system_actor(AT))
     assert (seat.roles, seat.granted) == (set(), {Role.signatory})
     (waiting,) = db.read(members.waiting_claims, world.staff)
     with pytest.raises(Forbidden):  # the claimant bears the name of the person concerned
@@ -265,11 +265,11 @@ def test_the_database_itself_knows_that_two_people_are_needed(world):
 def test_what_was_replaced_cannot_be_verified_any_more(world):
     older = claim(world.manager, world.seat, words="Director")
     newer = claim(world.manager, world.seat, words="Emperor")
-    with pytest.raises(Stale):  # the page of before the rewording
+    with pytest.raises(StaleDataError):  # the page of before the rewording
         verify(world.staff, older)
     with pytest.raises(Conflict):
         verify(world.staff, get(world.staff, older))
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         verify(world.staff, newer, shown=older.digest)
     assert verify(world.staff, newer).seat.authority == "Emperor"
 
@@ -277,7 +277,7 @@ def test_what_was_replaced_cannot_be_verified_any_more(world):
 def test_a_name_changed_under_the_verifiers_eyes(world):
     claimed = claim(world.manager, world.seat)
     db.run(identity.edit_account, act_of(world.clerk), name="Somebody Else", language="ja")
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         verify(world.staff, claimed)
     done = verify(world.staff, get(world.staff, claimed))
     assert done.verified_name == "Somebody Else"
@@ -297,7 +297,7 @@ def test_it_ends_by_itself_and_does_not_come_back(world):
     assert get(world.staff, done).expired(end + timedelta(seconds=1))
     found = db.read(
         lambda s, _a: members.live_seats(s, world.member.id, Role.signatory),
-        system_act(LATER + timedelta(days=30)),
+        system_actor(LATER + timedelta(days=30)),
     )
     assert found == ()
 
@@ -351,10 +351,10 @@ def test_who_reads_a_document(world):
 
 @pytest.mark.parametrize("data", [HTML, SVG, png(60_000, 60_000), b"", PDF[:9]])
 def test_what_is_no_document_backs_nothing(world, data):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         claim(world.manager, world.seat, members.Upload("poa.pdf", data))
     claimed = claim(world.manager, world.seat)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(
             members.add_evidence, world.manager, claim_id=claimed.id, answer="", files=STORE,
             uploads=[members.Upload("poa.pdf", data)],
@@ -364,11 +364,11 @@ def test_what_is_no_document_backs_nothing(world, data):
 def test_there_are_so_many_files_and_no_more(world):
     many = [members.Upload(f"{n}.pdf", PDF + bytes([48 + n])) for n in range(MAX_FILES + 1)]
     many = [members.Upload(one.name, one.data + b"%%EOF") for one in many]
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         claim(world.manager, world.seat, *many)
     claimed = claim(world.manager, world.seat, *many[:-1])
     assert len(claimed.evidence) == MAX_FILES
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(
             members.add_evidence,
             world.manager,
@@ -400,7 +400,7 @@ def test_the_role_taken_and_given_back_needs_another_authority(world):
     entered = begin(world.clerk.id, world.seat.id, at=AT)
     db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer])
     assert world.now().standing is None
-    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_act(AT)) is None
+    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
     with pytest.raises(Conflict):
         db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
     claim(world.manager, world.seat)
@@ -425,7 +425,7 @@ def test_a_proof_for_one_claim_is_none_for_another(world):
     first = claim(world.manager, world.seat)
     other_seat = give_seat(make_person("two@mizuki.example", "Two"), world.member, Role.viewer)
     second = claim(world.manager, other_seat)
-    proof = Proof(Permission.authority_verify, about_of(first.id, first.digest), AT)
+    proof = StepUpProof(Permission.authority_verify, step_up_binding(first.id, first.digest), AT)
     with pytest.raises(ProofNeeded):
         verify(replace(world.staff, proof=proof), second)
     with pytest.raises(ProofNeeded):
@@ -440,10 +440,10 @@ def test_a_proof_for_one_claim_is_none_for_another(world):
 def test_withdrawing_signs_out(world):
     done = verified(world.seat, world.manager, world.staff)
     entered = begin(world.clerk.id, world.seat.id, at=AT)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         withdraw(world.manager, done, reason=" ")
     withdraw(world.manager, done)
-    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_act(AT)) is None
+    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
     with pytest.raises(Conflict):
         withdraw(world.manager, done)
 
@@ -478,7 +478,7 @@ def warned():
 def test_its_people_are_told_once_thirty_days_ahead(world):
     end = AT + timedelta(days=60)
     verified(world.seat, world.manager, world.staff, valid_until=end)
-    early, day = system_act(end - timedelta(days=31)), system_act(end - timedelta(days=30))
+    early, day = system_actor(end - timedelta(days=31)), system_actor(end - timedelta(days=30))
     assert not db.read(members.is_ending, early)
     assert db.run(members.warn, early) == 0
     assert db.read(members.is_ending, day)
@@ -497,7 +497,7 @@ def test_many_workers_warn_once(world):
 
     end = AT + timedelta(days=20)
     verified(world.seat, world.manager, world.staff, valid_until=end)
-    results = at_once(*(lambda: db.run(members.warn, system_act(AT)) for _ in range(4)))
+    results = at_once(*(lambda: db.run(members.warn, system_actor(AT)) for _ in range(4)))
     assert sum(one for one in results if isinstance(one, int)) == 1
     assert len(warned()) == 4
 
@@ -505,9 +505,9 @@ def test_many_workers_warn_once(world):
 def test_of_what_is_over_nobody_is_told(world):
     verified(world.seat, world.manager, world.staff, valid_until=AT + timedelta(days=20))
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
-    assert not db.read(members.is_ending, system_act(AT))
+    assert not db.read(members.is_ending, system_actor(AT))
 
 
 def test_a_document_of_tomorrow_is_a_slip(world):
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         claim(world.manager, world.seat, document_date=date(2027, 1, 1))

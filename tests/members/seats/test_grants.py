@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Proof, about_of, about_typed, system_act
+from portal.core.actor import StepUpProof, about_typed, step_up_binding, system_actor
 from portal.core.errors import ProofNeeded
 from portal.core.permissions import FRESH, Permission, Role
 from portal.identity import service as identity
@@ -31,18 +31,18 @@ AYA, NEXT = "aya@mizuki.example", "next@mizuki.example"
 _NUMBERS = itertools.count()
 
 
-def manager_of(member, proof: Proof | None = None):
+def manager_of(member, proof: StepUpProof | None = None):
     """An act of somebody who manages the member's seats, with this proof and no other."""
     person = make_person(f"boss{next(_NUMBERS)}@mizuki.example", "束 長")
     give_seat(person, member, Role.manager)
     return replace(make_act(Role.manager, person_id=person.id, member_id=member.id, at=AT), proof=proof)
 
 
-def proof(about: str, permission: Permission = SEND, at=AT) -> Proof:
-    return Proof(permission, about, at)
+def proof(about: str, permission: Permission = SEND, at=AT) -> StepUpProof:
+    return StepUpProof(permission, about, at)
 
 
-def with_proof(act, given: Proof):
+def with_proof(act, given: StepUpProof):
     return replace(act, proof=given)
 
 
@@ -56,7 +56,7 @@ def rows() -> list:
         ]
 
 
-def refused(use_case, act, *proofs: Proof | None, **given) -> None:
+def refused(use_case, act, *proofs: StepUpProof | None, **given) -> None:
     """None of the proofs is one for this grant; nothing came of it."""
     before = rows()
     for one in proofs:
@@ -95,9 +95,9 @@ def test_a_list_needs_a_proof_of_just_what_its_preview_showed(house):
     lines, _ = members.read_invitation_lines(f"mizuki, {AYA}, Aya\nmizuki, {NEXT}, Next")
     given = {"lines": lines, "roles": [Role.viewer], "language": "en"}
     plan = db.read(members.plan_invitations, act, **given)
-    right, given = about_of(members.MANY, plan.digest), {**given, "shown": plan.digest}
+    right, given = step_up_binding(members.MANY, plan.digest), {**given, "shown": plan.digest}
     refused(
-        members.invite_many, act, None, proof(right, at=OLD), proof(about_of(members.MANY, "another")),
+        members.invite_many, act, None, proof(right, at=OLD), proof(step_up_binding(members.MANY, "another")),
         proof(about_invited(house.id, AYA, [Role.viewer])), **given,
     )  # fmt: skip
     assert len(db.run(members.invite_many, with_proof(act, proof(right)), **given)) == 2
@@ -107,7 +107,7 @@ def test_another_address_needs_a_proof_of_it(house):
     act = manager_of(house)
     sent = invite(house, roles=[Role.viewer])
     given = {"invitation_id": sent.id, "email": NEXT}
-    settled = about_of(members.ADDRESS, sent.id)
+    settled = step_up_binding(members.ADDRESS, sent.id)
     right = about_typed(settled, [NEXT])
     refused(
         members.correct_address, act, None, proof(right, at=OLD), proof(about_typed(settled, [AYA])),
@@ -122,8 +122,8 @@ def test_the_colleague_named_is_invited_with_a_proof_of_whom(house, inbox):
     (token,) = tokens(inbox)
     db.run(members.redirect_invitation, stranger(), token=token, name="Next", email=NEXT)
     given = {"invitation_id": sent.id}
-    right = about_of(*members.parts_named(sent.id, NEXT))
-    wrong = about_of(*members.parts_named(sent.id, AYA))
+    right = step_up_binding(*members.parts_named(sent.id, NEXT))
+    wrong = step_up_binding(*members.parts_named(sent.id, AYA))
     refused(members.invite_named, act, None, proof(right, at=OLD), proof(wrong), **given)
     assert db.run(members.invite_named, with_proof(act, proof(right)), **given).email == NEXT
 
@@ -131,9 +131,9 @@ def test_the_colleague_named_is_invited_with_a_proof_of_whom(house, inbox):
 def test_a_seat_is_handed_over_changed_and_ended_each_with_its_own_proof(house):
     act = manager_of(house)
     seat = give_seat(make_person(AYA), house, Role.viewer)
-    hand_over = about_typed(about_of("hand over", seat.id), [NEXT])
-    roles = about_typed(about_of("roles", seat.id), ["contributor"])
-    end = about_of("end", seat.id)
+    hand_over = about_typed(step_up_binding("hand over", seat.id), [NEXT])
+    roles = about_typed(step_up_binding("roles", seat.id), ["contributor"])
+    end = step_up_binding("end", seat.id)
     each = {
         members.hand_over: (hand_over, {"email": NEXT, "name": "Next"}),
         members.grant_roles: (roles, {"roles": [Role.contributor]}),
@@ -141,7 +141,7 @@ def test_a_seat_is_handed_over_changed_and_ended_each_with_its_own_proof(house):
     }
     for use_case, (right, given) in each.items():
         wrong = [proof(one, SEATS) for one, _ in each.values() if one != right]
-        wrong += [proof(about_of(seat.id), SEATS), proof(right, SEATS, OLD), proof(right, SEND)]
+        wrong += [proof(step_up_binding(seat.id), SEATS), proof(right, SEATS, OLD), proof(right, SEND)]
         refused(use_case, act, None, *wrong, seat_id=seat.id, **given)
         db.run(use_case, with_proof(act, proof(right, SEATS)), seat_id=seat.id, **given)
 
@@ -149,7 +149,7 @@ def test_a_seat_is_handed_over_changed_and_ended_each_with_its_own_proof(house):
 def test_more_roles_than_were_proved_are_not_given(house):
     act = manager_of(house)
     seat = give_seat(make_person(AYA), house, Role.viewer)
-    proved = proof(about_typed(about_of("roles", seat.id), ["viewer"]), SEATS)
+    proved = proof(about_typed(step_up_binding("roles", seat.id), ["viewer"]), SEATS)
     refused(members.grant_roles, act, proved, seat_id=seat.id, roles=[Role.viewer, Role.manager])
 
 
@@ -195,7 +195,7 @@ def test_the_page_asks_in_the_same_form_and_keeps_what_was_typed(boss):
 
 def test_a_proof_that_was_given_is_for_that_address_alone(boss):
     """The first try is refused for another reason; then a proof stands, for this person and no other."""
-    invite(boss.member, system_act(datetime.now(UTC)), email=AYA, roles=[Role.viewer])  # it has not expired
+    invite(boss.member, system_actor(datetime.now(UTC)), email=AYA, roles=[Role.viewer])  # it has not expired
     assert ASKED not in boss.post(boss.path, 422, email=AYA, **FIELDS, **code())
     boss.post(boss.path, 422, email=NEXT, **FIELDS)
     assert [row.email for row in _invitations()] == [AYA]
@@ -205,7 +205,9 @@ def with_passkey(browser) -> Device:
     """A passkey of whoever is signed in in this browser."""
     device, entered = Device(), begin(browser.person.id)
     act = make_act(person_id=browser.person.id, at=datetime.now(UTC))
-    act = replace(act, proof=Proof(Permission.factor_change, about_of(browser.person.id), act.at))
+    act = replace(
+        act, proof=StepUpProof(Permission.factor_change, step_up_binding(browser.person.id), act.at)
+    )
     options = db.run(identity.ask_for_new_passkey, act, session_id=entered.session_id)
     db.run(
         identity.add_passkey,

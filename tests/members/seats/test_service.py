@@ -8,7 +8,7 @@ from sqlalchemy import insert
 from sqlalchemy.exc import IntegrityError
 
 from portal import db
-from portal.core.actor import Proof, system_act
+from portal.core.actor import StepUpProof, system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -25,12 +25,12 @@ def manager_of(member, person=None):
 
 def test_one_person_two_companies(database):
     one, two, person = make_member(), make_member("b", "B", "", ""), make_person()
-    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_act(AT)) == (None, 0)
+    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (None, 0)
     first = give_seat(person, one, Role.viewer)
-    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_act(AT)) == (first, 1)
+    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (first, 1)
     second = give_seat(person, two, Role.signatory, authority="Director")
-    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_act(AT)) == (None, 2)
-    chosen, count = db.read(lambda s, a: members.seat_for_session(s, person.id, second.id), system_act(AT))
+    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (None, 2)
+    chosen, count = db.read(lambda s, a: members.seat_for_session(s, person.id, second.id), system_actor(AT))
     assert (chosen.member_names, chosen.roles, count) == (two.names, {Role.signatory}, 2)
 
 
@@ -162,7 +162,7 @@ def test_another_companys_seats_do_not_exist(database):
 def test_managing_needs_a_fresh_proof_and_the_role(database):
     member, person = make_member(), make_person()
     seat = give_seat(person, member, Role.viewer)
-    stale = replace(manager_of(member), proof=Proof(None, "", AT - timedelta(minutes=6)))
+    stale = replace(manager_of(member), proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
     with pytest.raises(ProofNeeded):
         db.run(members.end_seat, stale, seat_id=seat.id)
     with pytest.raises(Forbidden):
@@ -179,10 +179,10 @@ def test_the_end_of_a_seat_ends_its_sessions(database):
         session_id=entered.session_id,
         seat_id=seat.id,
     )
-    assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_act(AT)) is not None
+    assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_actor(AT)) is not None
     db.run(members.end_seat, manager_of(member), seat_id=seat.id)
-    assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_act(AT)) is None
-    assert db.read(lambda s, a: members.seats_of(s, person.id), system_act(AT)) == ()
+    assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
+    assert db.read(lambda s, a: members.seats_of(s, person.id), system_actor(AT)) == ()
     with pytest.raises(Conflict):
         db.run(members.end_seat, manager_of(member), seat_id=seat.id)
     assert give_seat(person, member, Role.viewer).id != seat.id  # may come back
@@ -218,7 +218,7 @@ def test_the_database_itself_allows_one_live_seat(database, with_member):
         )
 
     with pytest.raises(IntegrityError), db.transaction() as session:
-        second(session, system_act(AT))
+        second(session, system_actor(AT))
 
 
 def test_whom_to_write_to(database):
@@ -226,9 +226,9 @@ def test_whom_to_write_to(database):
     give_seat(make_person(), member, Role.signatory, authority="Director", title={"ja": "法務部長"})
     give_seat(make_person("v@x.example"), member, Role.viewer)
     found = db.read(
-        lambda s, a: members.live_seats(s, member.id, Role.signatory, Role.manager), system_act(AT)
+        lambda s, a: members.live_seats(s, member.id, Role.signatory, Role.manager), system_actor(AT)
     )
     assert [(seat.email, seat.language, seat.title) for seat in found] == [
         ("aya@mizuki.example", "ja", {"ja": "法務部長"})
     ]
-    assert len(db.read(lambda s, a: members.live_seats(s, member.id), system_act(AT))) == 2
+    assert len(db.read(lambda s, a: members.live_seats(s, member.id), system_actor(AT))) == 2

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.members import service as members
 from tests.identity.pages import Browser, Page
@@ -21,14 +21,14 @@ def firm(app):  # noqa: F811
     member = make_member()
     clerk = person_at(app, member, Role.viewer, email="clerk@mizuki.example")
     boss = _person(app, member, "boss@mizuki.example", "社長 一郎", Role.manager)
-    seats = {one.email: one for one in db.read(members.list_seats, system_act(NOW), member_id=member.id)}
+    seats = {one.email: one for one in db.read(members.list_seats, system_actor(NOW), member_id=member.id)}
     return member, boss, clerk, seats
 
 
 def _person(app, member, email, name, *roles):  # noqa: F811
     from portal.identity import service as identity
 
-    act = system_act(NOW)
+    act = system_actor(NOW)
     person = db.run(identity.create_person, act, email=email, name=name, language="en", password=PASSWORD)
     db.run(members.add_seat, act, person_id=person.id, member_id=member and member.id, roles=roles)
     browser = Browser(app)
@@ -155,7 +155,7 @@ def test_who_may_not_press_what(app, staff, firm):  # noqa: F811
 
 def _decide(browser, place):
     token = browser.token("/account")
-    digest = db.read(members.get_claim, system_act(NOW), claim_id=place[-32:]).digest
+    digest = db.read(members.get_claim, system_actor(NOW), claim_id=place[-32:]).digest
     answer = browser.client.post(
         place + "/decide",
         data={"decide-csrf_token": token, "csrf_token": token, "decide-shown": digest, "do": "verify"},
@@ -177,7 +177,7 @@ def test_handing_over(app, staff, firm, tmp_path):  # noqa: F811
     stranger = Browser(app)
     stranger.post(link, answer="accept", name="次 花子", password=PASSWORD)
     assert "/sign-in" in boss.where("/account")
-    people = db.read(members.list_seats, system_act(NOW), member_id=member.id)
+    people = db.read(members.list_seats, system_actor(NOW), member_id=member.id)
     assert ("次 花子", {Role.manager}) in [(one.person_name, one.roles) for one in people]
 
 
@@ -186,4 +186,4 @@ def test_the_association_wants_two_people(staff):  # noqa: F811
     shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {"name_en": "Fictional Content Alliance", "code": "FCA", "contact": "a@alliance.example", "language": "en", "order_rule": "gojuon"}  # fmt: skip
     staff.post("/association/edit", **fields, shown=shown, two_people="y")
-    assert db.read(lambda s, _a: members.association(s).settings["two_people"], system_act(NOW)) is True
+    assert db.read(lambda s, _a: members.association(s).settings["two_people"], system_actor(NOW)) is True

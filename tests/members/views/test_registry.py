@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -21,7 +21,7 @@ CSV = "slug,name_en,name_ja,name_kana,category,country,contact_email,works\nkumo
 
 @pytest.fixture
 def app(database, tmp_path):
-    act = system_act(NOW)
+    act = system_actor(NOW)
     app = small_app(tmp_path)
     db.run(members.set_association, act, **ASSOCIATION)
     for email, roles in (
@@ -55,7 +55,7 @@ def stranger(app):
 
 
 def person_at(app, member, *roles, email="aya@mizuki.example"):
-    act = system_act(NOW)
+    act = system_actor(NOW)
     person = db.run(
         identity.create_person, act, email=email, name="水城 彩", language="ja", password=PASSWORD
     )
@@ -159,7 +159,7 @@ def test_decline(app, staff, stranger, tmp_path):
 def test_resend_and_withdraw(staff, stranger, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
-    act = system_act(NOW)
+    act = system_actor(NOW)
     offered = db.read(members.list_invitations, act, member_id=member.id)[0]
     (first,) = tokens(tmp_path / "outbox")
     staff.post(f"/invitations/{offered.id}/resend", page=f"/members/{member.id}")
@@ -266,14 +266,14 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
     staff.post(f"{here}/named", page=here)
     assert len(tokens(tmp_path / "outbox")) == 2
     assert "says: ask" not in staff.get("/")
-    sent = db.read(members.list_invitations, system_act(NOW), member_id=member.id)
+    sent = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     assert "山田 一郎" in staff.get(f"/invitations/{sent[0].id}")  # what came before
 
 
 def test_reminders_can_be_switched_off_and_set(staff, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
-    (sent,) = db.read(members.list_invitations, system_act(NOW), member_id=member.id)
+    (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{sent.id}"
     assert "next reminder:" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="no")
@@ -287,7 +287,7 @@ def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     (first,) = tokens(tmp_path / "outbox")
-    (sent,) = db.read(members.list_invitations, system_act(NOW), member_id=member.id)
+    (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{sent.id}/address"
     assert "give another one" in staff.post(path, 422, email="X@mizuki.example", name="")
     assert "e-mail address" in staff.post(path, 422, email="nobody", name="")
@@ -304,13 +304,13 @@ def test_seats_are_managed_with_a_fresh_proof(app, staff):
     clerk = person_at(app, member, Role.viewer, email="clerk@mizuki.example")
     seat = next(
         one
-        for one in db.read(members.list_seats, system_act(NOW), member_id=member.id)
+        for one in db.read(members.list_seats, system_actor(NOW), member_id=member.id)
         if one.email.startswith("clerk")
     )
     path = f"/seats/{seat.id}"
     assert 'value="signatory"' not in manager.get(path)  # nobody is made a signatory by a box
     manager.post(path, 422, roles=["viewer", "signatory"], do="save")
-    assert db.read(lambda s, _a: members.seat(s, seat.id), system_act(NOW)).granted == {Role.viewer}
+    assert db.read(lambda s, _a: members.seat(s, seat.id), system_actor(NOW)).granted == {Role.viewer}
     ask_for_proofs(app)
     assert 'name="password"' in manager.get(path)
     answer = manager.client.post(
@@ -375,7 +375,7 @@ def test_the_association(staff):
     staff.post("/association/edit", 422, **{**fields, "code": "x"})
 
     def settings():
-        return db.read(lambda s, _a: members.association(s).settings, system_act(NOW))
+        return db.read(lambda s, _a: members.association(s).settings, system_actor(NOW))
 
     assert settings()["members_get_addressee_edition"] is False
     assert "checked" not in staff.get("/association/edit").partition("<main")[2].partition("</main>")[0]

@@ -8,7 +8,7 @@ import pytest
 from portal import app, db
 from portal.core.ids import new_id
 from portal.evidence import service as evidence
-from portal.letters.installation import House, open_house
+from portal.letters.installation import Installation, open_house
 from portal.letters.issuance import service as issuance
 from portal.notifications import delivery, mailer
 from tests.letters.world import _settings, open_test_house
@@ -30,13 +30,13 @@ def stamp(database: db.Database) -> None:
 
 
 @pytest.fixture
-def house(tmp_path) -> House:
+def house(tmp_path) -> Installation:
     made = open_test_house(tmp_path / "house")
     mailer.configure(delivery.mailer_for(made.settings))
     return made
 
 
-def issue(stage, house: House) -> None:
+def issue(stage, house: Installation) -> None:
     """A letter with its number, sealed and logged; the round is open and everybody may still answer."""
     for exhibit in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
         house.files.put(str(exhibit.number).encode())  # as the stage has described it
@@ -50,11 +50,11 @@ def issue(stage, house: House) -> None:
 
 
 @pytest.fixture
-def empty(request, tmp_path) -> Iterator[Callable[[str], House]]:
+def empty(request, tmp_path) -> Iterator[Callable[[str], Installation]]:
     """Makes an installation without anything, on ``sqlite`` or ``postgres``, and has it in use."""
     made: list[db.Database] = []
 
-    def make(kind: str) -> House:
+    def make(kind: str) -> Installation:
         folder: Path = tmp_path / new_id()
         url = f"sqlite:///{folder / 'rensho.db'}"
         if kind == "postgres":

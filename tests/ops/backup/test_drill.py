@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit import integrity, log
 from portal.audit.signed_note import open_checkpoint
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.evidence import service as evidence
@@ -92,7 +92,7 @@ def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
     path, begun = tmp_path / "a.backup", time.monotonic()
     with Load(stage, house) as load:
         acknowledged = list(load.done)  # the mark
-        act = system_act(datetime.now(UTC))
+        act = system_actor(datetime.now(UTC))
         done = create.write(path, act, house=house, passphrase=PASSPHRASE)
     assert done.missing == ()
     assert done.entries >= SIGNOFFS + len(acknowledged)
@@ -107,7 +107,7 @@ def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
     there = open_house(replace(there.settings, secret_key=secret))
 
     assert there.log_key.vkey == house.log_key.vkey
-    now = system_act(datetime.now(UTC))
+    now = system_actor(datetime.now(UTC))
     assert db.read(lambda session, _act: integrity.check(session, there.log_key), now).is_sound
     size, root = db.read(lambda session, _act: (log.size(session), log._root(session, signed.size)), now)
     assert (signed.size, signed.root) == (done.entries, root)

@@ -11,9 +11,9 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.audit.log import Inconsistent
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
-from portal.core.errors import Refused
+from portal.core.errors import PortalError
 from portal.letters.installation import open_house
 from portal.ops.backup import create, dump, key_encryption, restore
 from portal.ops.backup.archive import BadBackup, opened, written
@@ -24,7 +24,7 @@ PASSPHRASE = "three words and some more"
 
 
 def now():
-    return system_act(datetime.now(UTC))
+    return system_actor(datetime.now(UTC))
 
 
 def add(count: int) -> None:
@@ -61,28 +61,28 @@ def changed(path, name: str, change):
 def test_without_the_keys_a_log_cannot_go_on(backup, house, empty):
     done = create.write(backup, now(), house=house)
     there = empty("sqlite")
-    with pytest.raises(Refused, match="holds no keys"):
+    with pytest.raises(PortalError, match="holds no keys"):
         put_back(backup, there)
     shutil.rmtree(there.settings.keys_dir)
     shutil.copytree(house.settings.keys_dir, there.settings.keys_dir)
-    with pytest.raises(Refused, match="another secret"):
+    with pytest.raises(PortalError, match="another secret"):
         put_back(backup, replace(house, settings=replace(there.settings, secret_key="s" * 40)))
     assert put_back(backup, open_house(there.settings)).entries == done.entries
 
 
 def test_an_installation_in_use_is_left_alone(backup, house):
-    with pytest.raises(Refused, match="in use"):
+    with pytest.raises(PortalError, match="in use"):
         put_back(backup, house)
     assert db.read(lambda session, _act: log.size(session), now()) == 5
 
 
 def test_keys_need_their_passphrase_and_are_needed(backup, house, empty):
     there = empty("sqlite")
-    with pytest.raises(Refused, match="--keys"):
+    with pytest.raises(PortalError, match="--keys"):
         put_back(backup, there, passphrase=None)
-    with pytest.raises(Refused, match="not the passphrase"):
+    with pytest.raises(PortalError, match="not the passphrase"):
         put_back(backup, there, passphrase="another passphrase")
-    with pytest.raises(Refused, match="12 characters"):
+    with pytest.raises(PortalError, match="12 characters"):
         key_encryption.seal({}, "short")
     with zipfile.ZipFile(backup) as archive:
         seed = (house.settings.keys_dir / "log.seed").read_bytes().strip()

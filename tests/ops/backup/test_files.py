@@ -7,7 +7,7 @@ import pytest
 from PIL import Image
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.evidence import service as evidence
 from portal.lib.storage.store import OWNER
 from portal.ops.backup import create, ownership, restore
@@ -18,7 +18,7 @@ PASSPHRASE = "three words and some more"
 
 
 def now(**later: int):
-    return system_act(datetime.now(UTC) + timedelta(**later))
+    return system_actor(datetime.now(UTC) + timedelta(**later))
 
 
 def picture() -> bytes:

@@ -3,7 +3,7 @@
 import pytest
 
 from portal import db
-from portal.letters.installation import House
+from portal.letters.installation import Installation
 from tests.letters.world import open_test_house
 
 
@@ -20,6 +20,6 @@ def set_migration(database: db.Database, number: str | None) -> None:
 
 
 @pytest.fixture
-def house(database, tmp_path) -> House:
+def house(database, tmp_path) -> Installation:
     set_migration(database, db.migrating._head())
     return open_test_house(tmp_path / "house")

@@ -10,7 +10,7 @@ import pytest
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.ops.monitoring import health
 from portal.signoffs import metrics
 from tests.identity.pages import small_app
@@ -26,11 +26,11 @@ def wrong(house, at=None) -> list[str]:
 
 
 def enter(at: datetime) -> None:
-    db.run(lambda session, act: log.append(session, act, "jobs:test:done", "x", {}), system_act(at))
+    db.run(lambda session, act: log.append(session, act, "jobs:test:done", "x", {}), system_actor(at))
 
 
 def sign(house) -> None:
-    db.run(log.sign_checkpoint, system_act(datetime.now(UTC)), key=house.log_key)
+    db.run(log.sign_checkpoint, system_actor(datetime.now(UTC)), key=house.log_key)
 
 
 def test_a_sound_installation_is_ready_and_nothing_is_left_in_its_store(house):

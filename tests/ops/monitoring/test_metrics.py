@@ -12,7 +12,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from portal import config, db
 from portal.audit import log
 from portal.config import ROOT
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.jobs import queue
 from portal.jobs.queue import Backlog
@@ -71,7 +71,7 @@ def test_what_was_done_and_how_things_stand(app):
     person("aya@mizuki.example", "水城 彩")
     browser.post("/reset", email="aya@mizuki.example")
     browser.client.get("/reset/a-token-of-somebody")
-    act = system_act(now().at - timedelta(minutes=5))
+    act = system_actor(now().at - timedelta(minutes=5))
     db.run(lambda s, a: queue.add(s, "test", "1", {}, a.at), act)
     db.run(lambda s, a: queue.add(s, "test", "2", {}, a.at + timedelta(days=1)), act)
     db.run(lambda s, a: log.append(s, a, "jobs:test:done", "x", {}), act)
@@ -79,7 +79,7 @@ def test_what_was_done_and_how_things_stand(app):
         lambda s, a: outbox.add(
             s, a, key="1", to="aya@mizuki.example", language="en", template="t", context={}
         ),
-        system_act(act.at - timedelta(minutes=5)),
+        system_actor(act.at - timedelta(minutes=5)),
     )
 
     def refuse(_session, _act):

@@ -8,8 +8,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Stale
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, StaleDataError
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.evidence import service as evidence
@@ -99,10 +99,10 @@ def test_the_act_says_which_frame_was_shown(lite):
 
 def test_another_frame_than_the_rounds_is_refused(lite):
     lite.open()
-    with pytest.raises(Stale, match="Addressee"):
+    with pytest.raises(StaleDataError, match="Addressee"):
         lite.sign(0, shown=replace(lite.shown(lite.member_ids[0]), frame="sha256:" + "0" * 64))
     lite.carry()
-    with pytest.raises(Stale, match="Addressee"):
+    with pytest.raises(StaleDataError, match="Addressee"):
         db.run(
             signoffs.countersign,
             lite.officers[0],
@@ -120,14 +120,14 @@ def test_a_seat_that_ended_meanwhile_binds_nobody(stage):
     member_id = stage.member_ids[0]
     stage.sign(0)
     (seat,) = db.read(lambda s, _a: members.live_seats(s, member_id, Role.signatory), stage.staff)
-    db.run(members.end_seat, system_act(AT), seat_id=seat.id)
+    db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     with pytest.raises(Forbidden, match="any more"):
         stage.sign(0, "abstain")
     with pytest.raises(Forbidden, match="any more"):
         stage.withdraw(0)
     stage.carry(1, 2)
     (seat, _) = db.read(lambda s, _a: members.live_seats(s, None, Role.officer), stage.staff)
-    db.run(members.end_seat, system_act(AT), seat_id=seat.id)
+    db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     chief = next(n for n, one in enumerate(stage.officers) if one.person_id == seat.person_id)
     with pytest.raises(Forbidden, match="any more"):
         stage.countersign(chief)
@@ -137,8 +137,8 @@ def test_a_seat_that_ended_meanwhile_binds_nobody(stage):
 @pytest.mark.undisturbed
 def test_leaving_and_opening_hold_the_same_row(stage, monkeypatch):
     held = []
-    real = campaigns.hold
-    monkeypatch.setattr(campaigns, "hold", lambda s, one: (held.append(one), real(s, one)))
+    real = campaigns.lock_campaign
+    monkeypatch.setattr(campaigns, "lock_campaign", lambda s, one: (held.append(one), real(s, one)))
     stage.open()
     db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Done.")
     me = replace(stage.signatories[stage.member_ids[0]], roles=frozenset({Role.signatory, Role.manager}))
@@ -162,7 +162,7 @@ def test_a_reservation_is_lifted_for_the_answer_that_was_read(stage):
     first = answer("We make it softer.")
     second = answer("We leave it as it is.")
     for shown in (one.digest, first.digest, ""):
-        with pytest.raises(Stale, match="answer changed"):
+        with pytest.raises(StaleDataError, match="answer changed"):
             db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=shown)
     lifted = db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=second.digest)
     assert lifted.state == "lifted"
@@ -200,7 +200,7 @@ def test_a_vote_the_portal_ended_says_why_in_the_readers_language(lite, why, wor
         lite.publish(change=lambda _code, text: text.replace(DUE, LATER))
     else:
         db.run(drafting.abandon, lite.staff, letter_id=lite.letter_id)
-    assert db.run(close_due, system_act(AT), lite.round.id).close_code == why
+    assert db.run(close_due, system_actor(AT), lite.round.id).close_code == why
     with db.current().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.context).where(table.c.template == "signoffs/cancelled")
@@ -252,7 +252,9 @@ def test_a_wrong_password_does_not_hide_what_moved(site):  # noqa: F811
     assert "Your works list changed after you opened this page" in page
     for field in ("text", "mandate", "naming", "listing", "corrections"):
         assert not re.search(rf'<input checked[^>]*name="{field}"', page), field
-    assert not db.read(lambda session, act: signoffs.standing(session, round_id, act.at), site.stage.staff)
+    assert not db.read(
+        lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.stage.staff
+    )
 
 
 def test_the_pages_show_what_is_printed_around_the_text(site, tmp_path):  # noqa: F811
@@ -281,7 +283,7 @@ def test_an_answer_that_changed_is_read_before_the_reservation_is_lifted(site): 
     sign = f"/rounds/{round_id}/sign"
     choice = {**SIGN, "decision": "approve_with_reservation", "section": "law", "reservation": "Softer."}
     site.post(member, sign, **choice)
-    stand = db.read(lambda session, act: signoffs.standing(session, round_id, act.at), staff)
+    stand = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
     one = stand[member.member_id].reservation
     path = f"/rounds/{round_id}/reservations/{one.id}/lift"
     old = re.search(r'name="shown"[^>]*value="([^"]*)"', site.get(member, path)).group(1)

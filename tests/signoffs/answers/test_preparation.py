@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members import service as members
@@ -25,7 +25,7 @@ def voting(stage):
 def want_two(stage, wanted=True):
     one = db.read(lambda s, _a: members.association(s), stage.staff)
     db.run(
-        members.set_association, system_act(AT), names=one.names, code=one.code, address=one.address, contact=one.contact,
+        members.set_association, system_actor(AT), names=one.names, code=one.code, address=one.address, contact=one.contact,
         choices={"two_people": wanted},
     )  # fmt: skip
 
@@ -33,7 +33,7 @@ def want_two(stage, wanted=True):
 def colleague(stage, *roles, member=0, name="Clerk"):
     person = make_person(f"{new_id()}@example.example", name)
     member_id = stage.member_ids[member]
-    db.run(members.add_seat, system_act(AT), person_id=person.id, member_id=member_id, roles=roles)
+    db.run(members.add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
     return make_act(*roles, person_id=person.id, person_name=name, member_id=member_id, at=AT)
 
 
@@ -53,7 +53,7 @@ def test_what_is_prepared_waits_and_commits_nobody(voting):
     prepared = prepare(voting, clerk)
     assert latest(voting) == prepared
     assert prepared.person_name == "Clerk"
-    assert db.read(lambda s, act: signoffs.standing(s, voting.round.id, act.at), voting.staff) == {}
+    assert db.read(lambda s, act: signoffs.current_signoffs(s, voting.round.id, act.at), voting.staff) == {}
     assert latest(voting, 1) is None
     again = prepare(voting, clerk, "decline", reason="Not  ours.")
     assert latest(voting) == again
@@ -136,11 +136,11 @@ def test_a_preparation_by_oneself_replaces_a_colleagues(voting):
 
 def test_what_is_refused(voting):
     clerk = colleague(voting, Role.contributor)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         prepare(voting, clerk, consents={**CONSENTS, "mandate": False})
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         prepare(voting, clerk, "withdraw")
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         prepare(voting, clerk, shown=replace(voting.shown(clerk.member_id), revision="sha256:" + "0" * 64))
     with pytest.raises(Forbidden):
         prepare(voting, colleague(voting, Role.viewer))

@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, Invalid, Stale
+from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
@@ -50,7 +50,7 @@ def test_the_same_form_with_another_answer_is_not_taken_for_the_first(lite):
         ("decline", {"reason": "No."}), ("approve_with_reservation", {"reservation": SOFTER}),
         ("approve", {"consents": {**first.signoff.consents.as_json(), "naming": "unnamed"}}),
     ):  # fmt: skip
-        with pytest.raises(Stale, match="sent before"):
+        with pytest.raises(StaleDataError, match="sent before"):
             lite.sign(0, other, key=key, **more)
     key = new_id()
     reserved = lite.sign(1, "approve_with_reservation", key=key, reservation=SOFTER)
@@ -79,7 +79,7 @@ def test_a_reason_for_withdrawing_is_read_by_people(lite):
     lite.open()
     lite.sign(0)
     act = lite.signatories[lite.member_ids[0]]
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(signoffs.withdraw, act, round_id=lite.round.id, key=new_id(), reason="gpj.\u202eexe")
 
 

@@ -14,7 +14,7 @@ from portal.drafting.composition.brief import read_toml
 from portal.drafting.composition.composer import compose
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.wizard import examples
-from portal.signoffs.corrections.classifier import Carries, findings, slips
+from portal.signoffs.corrections.classifier import ChangeCategory, findings, slips
 
 DAY = date(2026, 11, 20)
 ASSOCIATION = {"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"}
@@ -176,7 +176,7 @@ def test_a_heading_in_other_words_is_looked_at():
     old = letter()
     new = replace(old, subject={**old.subject, "en": "Notice"})
     assert [(one.carries, one.refused, one.alone) for one in findings(old, new)] == [
-        (Carries.heading, False, True)
+        (ChangeCategory.heading, False, True)
     ]
 
 
@@ -192,7 +192,7 @@ def test_structure_and_the_language_that_prevails_are_no_slips():
         replace(old, sections=more),
         letter(kind=BlockKind.demand, number=1),
     ):
-        assert any(one.refused and one.carries is Carries.structure for one in findings(old, new))
+        assert any(one.refused and one.carries is ChangeCategory.structure for one in findings(old, new))
     dated = letter(kind=BlockKind.demand, number=1, deadline=date(2026, 12, 18))
     assert any(one.refused for one in findings(dated, letter(kind=BlockKind.demand, number=1)))
 

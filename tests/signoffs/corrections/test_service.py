@@ -7,14 +7,14 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, ProofNeeded, Stale
+from portal.core.errors import Conflict, Forbidden, ProofNeeded, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.dashboard import progress
-from portal.dashboard.progress import Progress
+from portal.dashboard.progress import MemberProgress
 from portal.drafting import corrections as drafts
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
-from portal.signoffs.amendment_rules import Bearing
+from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.models import Amendment
@@ -106,7 +106,7 @@ def test_who_allowed_corrections_counts_once_the_time_to_object_is_over(correcte
     assert not corrected.round.superseded
     assert corrected.round.revision_digest != corrected.before.revision_digest
     assert [own(corrected, n) and own(corrected, n).bearing for n in range(3)] == [
-        Bearing.waits, Bearing.stale, None,
+        AnswerValidity.waits, AnswerValidity.stale, None,
     ]  # fmt: skip
     ballots = [
         db.read(signoffs.ballot, corrected.signatories[one], round_id=corrected.round.id)
@@ -135,8 +135,8 @@ def test_the_letter_has_the_corrected_text_and_the_receipt_that_which_was_signed
 def test_an_objection_in_the_last_moment_counts_and_one_after_it_does_not(corrected):
     with pytest.raises(Conflict, match="time to object is over"):
         objects(corrected, 0, OVER)
-    assert objects(corrected, 0, OVER - TICK).bearing is Bearing.stale
-    assert objects(corrected, 0, OVER - TICK).bearing is Bearing.stale  # pressed twice
+    assert objects(corrected, 0, OVER - TICK).bearing is AnswerValidity.stale
+    assert objects(corrected, 0, OVER - TICK).bearing is AnswerValidity.stale  # pressed twice
     assert approved(corrected, OVER) == 0
     for member in (1, 2):  # nothing of theirs would count by itself
         with pytest.raises(Conflict, match="nothing to stop"):
@@ -153,7 +153,7 @@ def test_who_waits_for_the_time_to_object_has_answered_and_is_not_reminded(corre
     assert list(waiting) == [waits]
     board = db.read(progress.board, corrected.staff, corrected.round.campaign_id)
     lines = {line.member_id: line for line in board.lines}
-    assert lines[waits].progress is Progress.waiting
+    assert lines[waits].progress is MemberProgress.waiting
     assert [one for one in (waits, stale, silent) if lines[one].is_missing] == [stale, silent]
     found = db.run(reminders.remind, corrected.at(corrected.staff, AT + HOUR), round_id=corrected.round.id)
     assert (found.sent, found.answered) == (2, 1)
@@ -172,7 +172,11 @@ def test_a_count_that_pages_remember_moves_with_the_time_although_nothing_is_wri
     def seen(at):
         with db.one_page():
             board = db.read(progress.board, corrected.at(corrected.staff, at), corrected.round.campaign_id)
-        return board.verdict.tally.approved, board.sums.progress[Progress.approved], board.approvals[-1][1]
+        return (
+            board.verdict.tally.approved,
+            board.sums.progress[MemberProgress.approved],
+            board.approvals[-1][1],
+        )
 
     assert [seen(at) for at in (AT, OVER - TICK, OVER, AT)] == [(0, 0, 0), (0, 0, 0), (1, 1, 1), (0, 0, 0)]
 
@@ -206,7 +210,7 @@ def test_what_carries_meaning_is_refused_and_the_rest_is_looked_at(lite):
         lambda _code, text: text.replace("have observed", "have not observed"),
         lambda code, text: text + ("\n\nMore.\n" if code == "en" else "\n\n追加。\n"),
     ):
-        with pytest.raises(Invalid, match="more than a correction"):
+        with pytest.raises(ValidationError, match="more than a correction"):
             propose(lite, change)
     with pytest.raises(Conflict, match="Nothing is corrected"):
         propose(lite, lambda _code, text: text)
@@ -215,10 +219,10 @@ def test_what_carries_meaning_is_refused_and_the_rest_is_looked_at(lite):
     with pytest.raises(Conflict, match="Another correction waits"):
         propose(lite)
     other = second(lite)
-    with pytest.raises(Invalid, match="only a slip"):
+    with pytest.raises(ValidationError, match="only a slip"):
         confirm(lite, one, other, accepted=())
     db.run(corrections.end, other, round_id=lite.round.id, correction_id=one.id, reason="It is no slip.")
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         confirm(lite, one, other)
     assert lite.now().amendments == ()
 
@@ -291,6 +295,6 @@ def test_two_who_confirm_and_members_who_sign_at_once(stage):
     assert results[0] == results[1]
     (made,) = stage.now().amendments
     for answer in results[2:]:
-        assert isinstance(answer, Stale) or answer.signoff.text == shown
+        assert isinstance(answer, StaleDataError) or answer.signoff.text == shown
     assert made.before_digest == shown
     assert approved(stage, OVER) == sum(not isinstance(answer, Exception) for answer in results[2:])

@@ -20,7 +20,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -61,11 +61,11 @@ class Start:
 class World:
     """Who is there: staff, officers, and of each company two people who may sign."""
 
-    staff: Act
-    colleague: Act
+    staff: Actor
+    colleague: Actor
     """Another of the staff."""
-    officers: tuple[Act, ...]
-    people: tuple[tuple[Act, Act], ...]
+    officers: tuple[Actor, ...]
+    people: tuple[tuple[Actor, Actor], ...]
     first_day: Start
     midway: Start
     texts: dict[str, str]
@@ -85,7 +85,7 @@ def make_world() -> World:
 def _make() -> World:
     stage = set_the_stage(COMPANIES, OFFICERS)
 
-    def colleague(session: Session, act: Act, member_id: str) -> Act:
+    def colleague(session: Session, act: Actor, member_id: str) -> Actor:
         person = identity.create_person(
             session, act, email=f"{new_id()}@example.example", name="同僚 二郎", language="ja"
         )
@@ -99,7 +99,7 @@ def _make() -> World:
         )
         return make_act(Role.signatory, member_id=member_id, person_id=person.id, person_name=person.name)
 
-    def secretary(session: Session, act: Act) -> Act:
+    def secretary(session: Session, act: Actor) -> Actor:
         person = identity.create_person(
             session, act, email=f"{new_id()}@example.example", name="事務 次郎", language="ja"
         )
@@ -116,7 +116,7 @@ def _make() -> World:
     )
 
 
-def _start(staff: Act, people: tuple[tuple[Act, Act], ...], joined: int) -> Start:
+def _start(staff: Actor, people: tuple[tuple[Actor, Actor], ...], joined: int) -> Start:
     asked = [act for act, _ in people[:joined]]
     ids = [act.member_id for act in asked]
     campaign_id, letter_id = db.run(begin_campaign, staff, member_ids=ids, brief=BRIEF)
@@ -142,7 +142,7 @@ def reworded(texts: dict[str, str], wording: str) -> dict[str, str]:
     }
 
 
-def put_out(session: Session, act: Act, *, letter_id: str, texts: dict[str, str]) -> drafting.RevisionView:
+def put_out(session: Session, act: Actor, *, letter_id: str, texts: dict[str, str]) -> drafting.RevisionView:
     """Save *texts* and publish them as the next revision."""
     copy = drafting.working_copy(session, act, letter_id=letter_id)
     versions = {language: one.version for language, one in copy.items()}
@@ -218,7 +218,7 @@ def undone(database: db.Database) -> Iterator[Ground]:
             outer.rollback()
 
 
-def at(act: Act, now: datetime) -> Act:
+def at(act: Actor, now: datetime) -> Actor:
     """The act at this time, its person freshly proven."""
     assert act.proof is not None
     return replace(act, at=now, proof=replace(act.proof, at=now))

@@ -11,11 +11,11 @@ from hypothesis.stateful import invariant
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Act
+from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.letters import service as letters
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts.document import Shown, verify_receipt
+from portal.signoffs.receipts.document import DisplayedDigests, verify_receipt
 from portal.works import service as works
 from tests.signoffs.histories.base import COMPANIES, Ground, World
 from tests.signoffs.histories.expected import Book
@@ -55,13 +55,13 @@ class Looking:
     def member(self, who: int) -> str:
         return self.book.companies[who].member_id
 
-    def shown(self, session: Session, _act: Act, who: int) -> Shown:
+    def shown(self, session: Session, _act: Actor, who: int) -> DisplayedDigests:
         """The digests of what the company's page shows now."""
         view = signoffs.round_by_id(session, self.round_ids[-1])
         submission = works.latest_submission(session, self.campaign_id, self.member(who))
         counts = submission is not None and submission.state != "returned"
         digest = submission.digest if submission is not None and counts else None
-        return Shown(view.revision_digest, digest, view.consent_digest, view.frame_digest)
+        return DisplayedDigests(view.revision_digest, digest, view.consent_digest, view.frame_digest)
 
     def contents(self, said: Said) -> dict[str, Any]:
         """What the form sends."""
@@ -85,7 +85,9 @@ class Looking:
 
     # --- after single acts ----------------------------------------------------------------------
 
-    def check_receipt(self, receipt: signoffs.ReceiptView, act: Act, said: Said, shown: Shown) -> None:
+    def check_receipt(
+        self, receipt: signoffs.ReceiptView, act: Actor, said: Said, shown: DisplayedDigests
+    ) -> None:
         """What was seen is what was signed; and the evidence says who did it, for whom, and how he proved it."""
         told = receipt.document["act"]
         assert verify_receipt(receipt.document)
@@ -131,7 +133,7 @@ class Looking:
             db.read(self.compare, self.staff)
         self.book.now += timedelta(minutes=1)
 
-    def compare(self, session: Session, act: Act) -> None:
+    def compare(self, session: Session, act: Actor) -> None:
         """The vote, and the one before it when it begins; the letters; what the companies see, each in turn."""
         for number in range(len(self.round_ids))[-1 if self.placed.get(len(self.round_ids) - 1) else -2 :]:
             self.compare_vote(session, act, number)
@@ -143,7 +145,7 @@ class Looking:
         if self.round_ids:
             self.compare_sight(session, self.steps % COMPANIES)
 
-    def compare_vote(self, session: Session, act: Act, number: int) -> None:
+    def compare_vote(self, session: Session, act: Actor, number: int) -> None:
         vote, round_id = self.book.votes[number], self.round_ids[number]
         view = signoffs.round_by_id(session, round_id)
         part = view.countersigning
@@ -154,7 +156,7 @@ class Looking:
         gone = {one.member_id for one in signoffs.withdrawn_since(session, round_id)}
         assert gone == {self.member(who) for who in vote.left}
         # One company, one voice, and none for another text.
-        stands = signoffs.standing(session, round_id, act.at)
+        stands = signoffs.current_signoffs(session, round_id, act.at)
         expected = {self.member(who): one.voice for who, one in vote.standing(self.book.now).items()}
         assert {member: one.voice for member, one in stands.items()} == expected
         for one in stands.values():

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Refused, Stale
+from portal.core.actor import system_actor
+from portal.core.errors import PortalError, StaleDataError
 from portal.core.ids import new_id
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
@@ -123,7 +123,7 @@ class Histories(Correcting, Recording, Running):
             again = db.run(signoffs.sign, self.of(who), **form, **self.contents(said))
             assert again.digest == digest
         if said is None or said.decision != "abstain":
-            with pytest.raises(Stale):
+            with pytest.raises(StaleDataError):
                 db.run(signoffs.sign, self.of(who), **form, decision="abstain")
         assert self.ledger() == before
 
@@ -174,7 +174,7 @@ class Histories(Correcting, Recording, Running):
         self.book.now += timedelta(hours=hours)
         self.waits += 1
         if worker:
-            signoffs.close_due_rounds(system_act(self.book.now))
+            signoffs.close_due_rounds(system_actor(self.book.now))
             for vote in self.book.votes:
                 self.book.fall_due(vote)
 
@@ -185,7 +185,7 @@ class Histories(Correcting, Recording, Running):
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
         if vote.state != "open":
             before = self.ledger()
-            with suppress(Refused):  # whether it is refused or shown what is, is the page's business
+            with suppress(PortalError):  # whether it is refused or shown what is, is the page's business
                 db.run(signoffs.close_round, self.staff, round_id=round_id)
             assert self.ledger() == before
         elif cancel:

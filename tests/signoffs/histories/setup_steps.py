@@ -17,13 +17,13 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Act, system_act
-from portal.core.errors import Refused
+from portal.core.actor import Actor, system_actor
+from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.drafting import service as drafting
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts.document import Shown
+from portal.signoffs.receipts.document import DisplayedDigests
 from portal.works import service as works
 from tests.signoffs.histories.base import (
     BRIEF,
@@ -86,13 +86,13 @@ class Beginning(Looking, RuleBasedStateMachine):
             self.book.list_step(who, "fill", ROWS)
             self.book.list_step(who, "submit")
         self.round_ids: list[str] = []
-        self.screens: dict[int, tuple[Screen, Shown]] = {}
+        self.screens: dict[int, tuple[Screen, DisplayedDigests]] = {}
         self.placed: dict[int, list[tuple[int, str, str]]] = {}
         self.sent: dict[str, Said] = {}
         self.issues: dict[str, str] = {}
         if two_people:
             self.book.two_people = True
-            db.run(want_two_people, system_act(self.book.now))
+            db.run(want_two_people, system_actor(self.book.now))
 
     def go_on(self) -> None:
         """What comes next where nothing goes wrong; what a step does that would lead nowhere."""
@@ -100,29 +100,29 @@ class Beginning(Looking, RuleBasedStateMachine):
 
     # --- acting ---------------------------------------------------------------------------------
 
-    def act(self, who: Act) -> Act:
+    def act(self, who: Actor) -> Actor:
         return at(who, self.book.now)
 
     @property
-    def staff(self) -> Act:
+    def staff(self) -> Actor:
         return self.act(self.world.staff)
 
-    def secretary(self, person: int) -> Act:
+    def secretary(self, person: int) -> Actor:
         """One of two of the staff."""
         return self.act([self.world.staff, self.world.colleague][person])
 
-    def of(self, who: int, person: int = 0) -> Act:
+    def of(self, who: int, person: int = 0) -> Actor:
         return self.act(self.world.people[who][person])
 
     def try_to(
-        self, against: set[str], use_case: Callable[..., Any], act: Act, logged: str = "", **kw: Any
+        self, against: set[str], use_case: Callable[..., Any], act: Actor, logged: str = "", **kw: Any
     ) -> Any:
         """Carry it out; None where it was refused, as it had to be. *logged* is in the log afterwards."""
         before, name = self.ledger(), use_case.__name__
         made, refused = None, None
         try:
             made = db.run(use_case, act, **kw)
-        except Refused as error:
+        except PortalError as error:
             refused = error
         self.seen[f"not {name}" if refused else name] += 1
         if refused is not None:
@@ -225,7 +225,7 @@ class Beginning(Looking, RuleBasedStateMachine):
         self.screens[who] = (screen, db.read(self.shown, self.staff, who))
 
 
-def want_two_people(session: Any, act: Act) -> None:
+def want_two_people(session: Any, act: Actor) -> None:
     """The association's setting that preparer and signatory are two people."""
     one = members.association(session)
     members.set_association(

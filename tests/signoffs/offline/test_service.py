@@ -7,14 +7,14 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Proof, system_act
+from portal.core.actor import StepUpProof, system_actor
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Stale
+from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.models import HeardAnswer, Signoff
+from portal.signoffs.models import OfflineAnswer, Signoff
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, Heard
 from portal.signoffs.receipts.document import verify_receipt
@@ -49,7 +49,7 @@ def voting(stage):
 
 def somebody(name, member_id=None, roles=(Role.case_manager,), person_id=None):
     person_id = person_id or make_person(f"{new_id()}@example.example", name).id
-    db.run(members.add_seat, system_act(AT), person_id=person_id, member_id=member_id, roles=roles)
+    db.run(members.add_seat, system_actor(AT), person_id=person_id, member_id=member_id, roles=roles)
     return make_act(*roles, person_id=person_id, person_name=name, member_id=member_id, at=LATER)
 
 
@@ -71,7 +71,7 @@ def confirm(stage, entered, act=None):
 
 
 def standing(stage):
-    return db.read(lambda s, _a: signoffs.standing(s, stage.round.id, LATER), stage.staff)
+    return db.read(lambda s, _a: signoffs.current_signoffs(s, stage.round.id, LATER), stage.staff)
 
 
 def messages(template):
@@ -133,7 +133,7 @@ def test_many_of_the_staff_at_once_place_one_answer(voting):
     others = [somebody(f"Other {n}") for n in range(6)]
     results = at_once(*(lambda act=act: confirm(voting, entered[0], act) for act in others))
     assert len({one.digest for one in results}) == 1
-    assert (count(Signoff), count(HeardAnswer)) == (1, 1)
+    assert (count(Signoff), count(OfflineAnswer)) == (1, 1)
     assert len(messages("signoffs/recorded")) == 1
 
 
@@ -172,7 +172,9 @@ def test_it_needs_a_fresh_proof_and_the_role(voting):
     with pytest.raises(ProofNeeded):
         confirm(voting, entered, replace(voting.second, proof=None))
     with pytest.raises(ProofNeeded):
-        confirm(voting, entered, replace(voting.second, proof=Proof(None, "", LATER - timedelta(minutes=6))))
+        confirm(
+            voting, entered, replace(voting.second, proof=StepUpProof(None, "", LATER - timedelta(minutes=6)))
+        )
     with pytest.raises(Forbidden):
         enter(voting, act=voting.officers[0])
     with pytest.raises(Forbidden):
@@ -182,14 +184,14 @@ def test_it_needs_a_fresh_proof_and_the_role(voting):
 @pytest.mark.parametrize("moved", ["revision", "submission", "consents", "frame"])
 def test_what_it_is_about_has_moved(voting, moved):
     wrong = replace(voting.shown(voting.member_ids[0]), **{moved: "sha256:" + "0" * 64})
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         enter(voting, shown=wrong)
 
 
 def test_what_moved_before_it_was_confirmed(voting):
     entered = enter(voting)
     voting.submissions[voting.member_ids[0]] = submission(7)
-    with pytest.raises(Stale, match="works list"):
+    with pytest.raises(StaleDataError, match="works list"):
         confirm(voting, entered)
     assert standing(voting) == {}
 
@@ -228,7 +230,7 @@ def test_the_company_objects_by_answering_or_withdrawing(voting):
 
 def test_sent_back_it_counts_for_nothing(voting):
     entered = enter(voting)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         send_back(voting, entered, reason=" ")
     back = send_back(voting, entered)
     assert (back.state, back.reason, back.decided_by) == ("returned", "It is another company.", "Second")
@@ -246,10 +248,10 @@ def send_back(stage, entered, reason="It is another company."):
 
 
 def test_what_is_missing_is_said_at_once(voting):
-    with pytest.raises(Invalid) as found:
+    with pytest.raises(ValidationError) as found:
         enter(voting, uploads=[], consents={"text": True}, heard=Heard("", "", "", AT))
     assert {one.where for one in found.value.problems} == {"mandate", "name", "office", "channel", "files"}
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         enter(voting, decision="withdraw")
     enter(voting)
     with pytest.raises(Conflict, match="waits already"):
@@ -288,7 +290,7 @@ def test_who_reads_it(voting):
 def test_a_company_without_people_is_told_at_its_address(voting):
     entered = enter(voting)
     seat = db.read(lambda s, _a: members.live_seats(s, voting.member_ids[0]), voting.staff)[0]
-    db.run(members.end_seat, system_act(LATER), seat_id=seat.id)
+    db.run(members.end_seat, system_actor(LATER), seat_id=seat.id)
     confirm(voting, entered)
     assert [one.recipient for one in messages("signoffs/recorded")] == ["legal0@example.example"]
 

@@ -3,7 +3,7 @@
 import random
 from typing import Any
 
-from portal.signoffs.quorum.evaluation import Voice, Voter, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, parse_rule
 
 CATEGORIES = ("animation", "music", "games")
 
@@ -56,7 +56,7 @@ def roll(chance: random.Random, most: int = 9) -> tuple[Voter, ...]:
     )
 
 
-def votes(chance: random.Random, voters: tuple[Voter, ...]) -> dict[str, Voice]:
+def votes(chance: random.Random, voters: tuple[Voter, ...]) -> dict[str, VoteChoice]:
     """How some of them stand."""
-    voices = [*Voice, None, Voice.approve]
+    voices = [*VoteChoice, None, VoteChoice.approve]
     return {voter.member_id: voice for voter in voters if (voice := chance.choice(voices)) is not None}

@@ -3,7 +3,7 @@
 import pytest
 from hypothesis import given, settings
 
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.signoffs.quorum import builder as editing
 from portal.signoffs.quorum.builder import Part, as_rule, changed, errors, from_rule, preset, read
 from portal.signoffs.quorum.evaluation import parse_rule
@@ -100,7 +100,7 @@ def test_no_button_leads_deeper_than_a_rule_may_be():
 def test_a_complaint_leads_to_its_field_and_what_was_typed_stays(typed, place):
     tree = Part("all", parts=(Part("count", {"at_least": "3"}), Part("any", parts=(typed,))))
     assert read(fields(tree)) == tree
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         as_rule(tree, "against", "count")
     found, rest = errors(caught.value.problems)
     assert set(found) == {f"rule.2.1.{place}"}

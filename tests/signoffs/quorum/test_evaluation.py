@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from portal.core.errors import Invalid
+from portal.core.errors import ValidationError
 from portal.signoffs.quorum.evaluation import (
     PRESETS,
-    Voice,
+    VoteChoice,
     Voter,
     bind_members,
     evaluate,
@@ -29,7 +29,7 @@ CATEGORIES = ("animation", "music", "games")
 
 # --- strategies -----------------------------------------------------------------------------------
 
-VOICES = st.sampled_from([*Voice, None])
+VOICES = st.sampled_from([*VoteChoice, None])
 ROLLS = st.lists(
     st.tuples(st.sampled_from(CATEGORIES), st.integers(0, 5), st.integers(0, 300), VOICES), max_size=12
 ).map(
@@ -110,7 +110,7 @@ def test_one_more_approval_never_takes_the_quorum_away(rule, case, data):
     if not roll:
         return
     voter = data.draw(st.sampled_from(roll))
-    more = {**votes, voter.member_id: Voice.approve}
+    more = {**votes, voter.member_id: VoteChoice.approve}
     assert evaluate(rule, roll, more).reached or not evaluate(rule, roll, votes).reached
 
 
@@ -118,7 +118,7 @@ def test_one_more_approval_never_takes_the_quorum_away(rule, case, data):
 @given(RULES, ROLLS, st.data())
 def test_a_withdrawal_of_an_approval_never_brings_it_about(rule, case, data):
     roll, votes = case
-    approving = [voter for voter in roll if votes.get(voter.member_id) == Voice.approve]
+    approving = [voter for voter in roll if votes.get(voter.member_id) == VoteChoice.approve]
     if not approving:
         return
     gone = data.draw(st.sampled_from(approving)).member_id
@@ -152,13 +152,15 @@ def test_the_number_missing_is_the_least_that_helps(share, reservations, case):
     verdict = evaluate(rule, roll, votes)
     if verdict.reached:
         return
-    held = [member for member, voice in votes.items() if voice is Voice.reserve and reservations == "hold"]
+    held = [
+        member for member, voice in votes.items() if voice is VoteChoice.reserve and reservations == "hold"
+    ]
     helpers = held + [voter.member_id for voter in roll if voter.member_id not in votes]
     least = next(
         (
             n
             for n in range(1, len(helpers) + 1)
-            if evaluate(rule, roll, {**votes, **dict.fromkeys(helpers[:n], Voice.approve)}).reached
+            if evaluate(rule, roll, {**votes, **dict.fromkeys(helpers[:n], VoteChoice.approve)}).reached
         ),
         None,
     )
@@ -181,7 +183,7 @@ def roll_of(n, **kw):
 
 
 def approvals(n):
-    return {f"m{i}": Voice.approve for i in range(n)}
+    return {f"m{i}": VoteChoice.approve for i in range(n)}
 
 
 @pytest.mark.parametrize(
@@ -216,7 +218,9 @@ def test_nobody_on_the_roll_reaches_nothing():
 
 
 def test_votes_of_strangers_do_not_count():
-    verdict = evaluate(parse_rule("2"), roll_of(3), {"m0": Voice.approve, "stranger": Voice.approve})
+    verdict = evaluate(
+        parse_rule("2"), roll_of(3), {"m0": VoteChoice.approve, "stranger": VoteChoice.approve}
+    )
     assert not verdict.reached
     assert verdict.tally.approved == 1
 
@@ -224,14 +228,19 @@ def test_votes_of_strangers_do_not_count():
 @pytest.mark.parametrize(("abstentions", "reached"), [("ignored", True), ("against", False)])
 def test_abstentions(abstentions, reached):
     rule = parse_rule({"condition": PRESETS["two thirds"], "abstentions": abstentions})
-    votes = {"m0": Voice.approve, "m1": Voice.approve, "m2": Voice.abstain, "m3": Voice.decline}
+    votes = {
+        "m0": VoteChoice.approve,
+        "m1": VoteChoice.approve,
+        "m2": VoteChoice.abstain,
+        "m3": VoteChoice.decline,
+    }
     assert evaluate(rule, roll_of(4), votes).reached is reached
 
 
 @pytest.mark.parametrize(("reservations", "reached"), [("count", True), ("hold", False)])
 def test_reservations(reservations, reached):
     rule = parse_rule({"condition": PRESETS["unanimity"], "reservations": reservations})
-    verdict = evaluate(rule, roll_of(2), {"m0": Voice.approve, "m1": Voice.reserve})
+    verdict = evaluate(rule, roll_of(2), {"m0": VoteChoice.approve, "m1": VoteChoice.reserve})
     assert verdict.reached is reached
     assert verdict.tally.approved + verdict.tally.held == 2
     assert verdict.tally.held == (0 if reached else 1)
@@ -255,7 +264,7 @@ def test_what_is_missing_in_words():
         Voter("m1", "animation"),
         Voter("m2", "music", names={"en": "Foo Music K.K.", "ja": "フー音楽株式会社"}),
     )
-    verdict = evaluate(rule, roll, {"m0": Voice.approve, "m1": Voice.decline})
+    verdict = evaluate(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.decline})
     assert [str(one) for one in verdict.missing] == [
         "2 more approvals",
         "1 more approval from “music”",
@@ -304,8 +313,8 @@ def test_nested_conditions_are_read_one_way():
 def test_per_category_wants_every_category():
     rule = parse_rule(per_category(["music", "animation", "music"]))
     roll = (Voter("m0", "animation"), Voter("m1", "animation"), Voter("m2", "music"))
-    assert not evaluate(rule, roll, {"m0": Voice.approve, "m1": Voice.approve}).reached
-    assert evaluate(rule, roll, {"m0": Voice.approve, "m2": Voice.approve}).reached
+    assert not evaluate(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.approve}).reached
+    assert evaluate(rule, roll, {"m0": VoteChoice.approve, "m2": VoteChoice.approve}).reached
 
 
 # --- refusals -------------------------------------------------------------------------------------
@@ -345,7 +354,7 @@ def test_per_category_wants_every_category():
     ],
 )
 def test_what_is_no_rule_is_refused_with_its_place(value, where):
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         parse_rule(value)
     assert where in [problem.where for problem in caught.value.problems]
 
@@ -354,9 +363,9 @@ def test_a_rule_cannot_be_endless():
     deep = {"kind": "count", "at_least": 1}
     for _ in range(6):
         deep = {"kind": "all", "of": [deep]}
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         parse_rule(deep)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         parse_rule({"kind": "all", "of": [{"kind": "count", "at_least": 1}] * 60})
 
 
@@ -364,12 +373,12 @@ def test_rule_files():
     toml = b'reservations = "hold"\n[condition]\nkind = "share"\nat_least = "2/3"\n'
     rule = parse_rule_file(toml, "rule.toml")
     assert rule["reservations"] == "hold"
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         parse_rule_file(b'[condition]\nkind = "x"\n', "rule.toml")
     assert caught.value.problems[0].where == "rule.toml, condition.kind"
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         parse_rule_file(b"\xff\xfe", "rule.json")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         bind_members(parse_rule({"kind": "must_include", "members": ["foo"]}), {})
 
 

@@ -6,7 +6,7 @@ from itertools import combinations, product
 
 import pytest
 
-from portal.signoffs.quorum.evaluation import Voice, Voter, evaluate, parse_rule, rule_sentence
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate, parse_rule, rule_sentence
 from portal.signoffs.quorum.shortfall import Fewest, fewest_more
 from tests.signoffs.quorum import random_rules
 from tests.signoffs.quorum.reference_parser import Reader
@@ -30,7 +30,7 @@ def agreeing(seed, times):
         shuffled = chance.sample(roll, len(roll))
         assert verdict == evaluate(rule, shuffled, dict(reversed(votes.items()))).reached, case
         if verdict:
-            more = {**votes, chance.choice(roll).member_id: Voice.approve} if roll else votes
+            more = {**votes, chance.choice(roll).member_id: VoteChoice.approve} if roll else votes
             assert evaluate(rule, roll, more).reached, (case, more)
         reached += verdict
     return reached
@@ -48,11 +48,11 @@ def test_the_data_the_sentence_and_heads_counted_by_hand_agree():
 
 def tried_out(rule, roll, votes):
     """The least number of members whose approval reaches the rule, by trying every set of them."""
-    waits = {None, Voice.reserve} if rule["reservations"] == "hold" else {None}
+    waits = {None, VoteChoice.reserve} if rule["reservations"] == "hold" else {None}
     helpers = [voter.member_id for voter in roll if votes.get(voter.member_id) in waits]
     for n in range(len(helpers) + 1):
         for some in combinations(helpers, n):
-            if evaluate(rule, roll, {**votes, **dict.fromkeys(some, Voice.approve)}).reached:
+            if evaluate(rule, roll, {**votes, **dict.fromkeys(some, VoteChoice.approve)}).reached:
                 return n
     return None
 
@@ -86,9 +86,9 @@ def test_the_fewest_further_approvals_are_the_fewest():
     ("rule", "votes", "fewest"),
     [
         ("2/3", {}, 24),
-        ("2/3", {f"m{n}": Voice.approve for n in range(20)}, 4),
-        ("2/3", {f"m{n}": Voice.decline for n in range(12)}, 24),
-        ("2/3", {f"m{n}": Voice.decline for n in range(13)}, None),
+        ("2/3", {f"m{n}": VoteChoice.approve for n in range(20)}, 4),
+        ("2/3", {f"m{n}": VoteChoice.decline for n in range(12)}, 24),
+        ("2/3", {f"m{n}": VoteChoice.decline for n in range(13)}, None),
         ({"kind": "all", "of": [{"kind": "count", "at_least": 2},
                                 {"kind": "category_at_least", "category": "music", "at_least": 3}]}, {}, 3),
         ({"kind": "works_at_least", "at_least": 35 + 34}, {}, 2),
@@ -108,7 +108,7 @@ def test_a_rule_with_very_many_ways_is_told_roughly():
     }
     rule, roll = parse_rule({"kind": "all", "of": [pair] * 7}), [Voter(f"m{n}", "music") for n in range(5)]
     assert fewest_more(rule, roll, {}) == Fewest(1, 5)
-    assert fewest_more(rule, roll, {f"m{n}": Voice.decline for n in range(3)}) is None
+    assert fewest_more(rule, roll, {f"m{n}": VoteChoice.decline for n in range(3)}) is None
 
 
 # --- boundaries -----------------------------------------------------------------------------------
@@ -125,14 +125,14 @@ def test_every_share_is_exact_at_its_boundary(share):
         )
         enough = (part * size).__floor__() + 1 if bound == "more_than" else (part * size).__ceil__()
         for n, reached in ((enough, True), (enough - 1, False)):
-            votes = {f"m{i}": Voice.approve for i in range(n)}
+            votes = {f"m{i}": VoteChoice.approve for i in range(n)}
             assert evaluate(rule, roll, votes).reached is reached, (bound, size, n)
 
 
 def test_thirds_by_weight_are_exact():
     """Weights 1, 1 and 4: the one of 4 is exactly two thirds, and no more than that."""
     roll = [Voter("m0", "music", 1), Voter("m1", "music", 1), Voter("m2", "music", 4)]
-    heavy, light = {"m2": Voice.approve}, {"m0": Voice.approve, "m1": Voice.approve}
+    heavy, light = {"m2": VoteChoice.approve}, {"m0": VoteChoice.approve, "m1": VoteChoice.approve}
     for bound, votes, reached in [
         ("at_least", heavy, True),
         ("more_than", heavy, False),

@@ -18,7 +18,7 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.verification.service import proof_of
@@ -86,7 +86,7 @@ def receipts(lite, key):
         lite.sign(2),
         lite.withdraw(2),
     ]
-    db.run(log.sign_checkpoint, system_act(lite.staff.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
     return [
         json.loads(
             json.dumps(db.read(service.proof_document, lite.staff, signoff_id=one.signoff.id, vkey=key.vkey))

@@ -10,7 +10,7 @@ from flask import Flask
 from portal import cli, db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs import service
 from portal.signoffs.receipts.labels import verified
@@ -45,7 +45,7 @@ def proof(lite, key):
         },
     )
     placed = lite.sign(0, "approve_with_reservation", reservation=RESERVED)
-    db.run(log.sign_checkpoint, system_act(lite.staff.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
     found = db.read(service.proof_document, lite.staff, signoff_id=placed.signoff.id, vkey=key.vkey)
     return json.loads(json.dumps(found))
 
@@ -77,7 +77,7 @@ def test_all_of_it_is_on_paper(proof, language, tmp_path):
 def test_it_tells_nothing_of_other_companies(lite, proof):
     """Neither on its pages nor in the file in it, names, ids, people, reasons, digests or numbers."""
     whole = json.dumps(proof, ensure_ascii=False) + "".join(pages_of(receipt_pdf(proof, "en"), "-raw"))
-    others = db.read(lambda s, act: service.standing(s, lite.round.id, act.at), lite.staff)
+    others = db.read(lambda s, act: service.current_signoffs(s, lite.round.id, act.at), lite.staff)
     for member_id in lite.member_ids[1:]:
         act = others[member_id]
         canaries = (

@@ -11,7 +11,7 @@ from portal import cli, db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import TlogProof
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.signoffs import service
 from portal.signoffs.receipts.verification import verify_logged
@@ -33,7 +33,7 @@ def placed(lite, key):
     receipt = lite.sign(1, "decline", reason="Secret.")
     lite.sign(2)
     assert document(lite, me, receipt.signoff.id, key) is None  # nothing is signed yet
-    db.run(log.sign_checkpoint, system_act(me.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(me.at), key=key)
     return me, receipt
 
 

@@ -9,8 +9,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, Refused, Stale
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, PortalError, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import DeadlineChange
@@ -63,7 +63,7 @@ def test_the_deadline_moves_on_and_everybody_on_the_roll_is_told(stage):
 @pytest.mark.parametrize("back", [timedelta(), timedelta(minutes=1), timedelta(days=3)])
 def test_it_never_moves_back(lite, back):
     lite.open()
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         extend(lite, DEADLINE - back)
     assert lite.now().deadline == DEADLINE
     assert changes(lite) == ()
@@ -82,7 +82,7 @@ def test_the_database_knows_no_way_back_either(stage):
 def test_a_reason_is_needed_and_only_case_managers_may(lite):
     lite.open()
     for reason in ("", "  \n", "x" * 2_001):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             extend(lite, reason=reason)
     lite.staff = replace(lite.staff, roles=frozenset({Role.auditor}))
     with pytest.raises(Forbidden):
@@ -92,7 +92,7 @@ def test_a_reason_is_needed_and_only_case_managers_may(lite):
 def test_who_saw_another_deadline_looks_again(lite):
     lite.open()
     extend(lite)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         extend(lite, LATER + timedelta(days=9), shown=DEADLINE)
     assert len(changes(lite)) == 1
 
@@ -118,11 +118,11 @@ def test_the_worker_closes_while_staff_extends(stage):
     for _ in range(4):
         stage.open()
         results = at_once(
-            *[lambda: db.run(signoffs.close_due, system_act(DEADLINE), stage.round.id)] * 2,
+            *[lambda: db.run(signoffs.close_due, system_actor(DEADLINE), stage.round.id)] * 2,
             *[lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE)] * 2,
         )
         view, moved = stage.now(), changes(stage)
-        extended = [one for one in results[2:] if not isinstance(one, Refused)]
+        extended = [one for one in results[2:] if not isinstance(one, PortalError)]
         if view.state == "open":
             assert (view.deadline, len(moved), len(extended)) == (LATER, 1, 1)
             db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Again.")
@@ -148,7 +148,7 @@ def test_without_the_lock_a_round_lapses_with_time_left(stage_of, request, monke
         monkeypatch.setattr(closing.db, "lock", unlocked)
         monkeypatch.setattr(closing.drafting, "hold", lambda *_a: None)
         at_once(
-            lambda: db.run(signoffs.close_due, system_act(DEADLINE), stage.round.id),
+            lambda: db.run(signoffs.close_due, system_actor(DEADLINE), stage.round.id),
             lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE),
         )
         assert stage.now().state == "lapsed"

@@ -7,13 +7,13 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Proof
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, ProofNeeded, Stale
+from portal.core.actor import StepUpProof
+from portal.core.errors import Conflict, Forbidden, NotFound, ProofNeeded, StaleDataError, ValidationError
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Countersigning, RoundState
-from portal.signoffs.quorum.evaluation import Voice
+from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.receipts.document import verify_receipt
 from tests.conftest import make_act
 from tests.signoffs.stage import AT, DEADLINE, DUE, LATER, submission
@@ -61,7 +61,9 @@ def test_one_company_one_voice(stage):
     stage.sign(0, "decline", reason="No.")
     stage.sign(0, "abstain")
     receipt = stage.sign(0)
-    stand = db.read(lambda session, act: signoffs.standing(session, stage.round.id, act.at), stage.staff)
+    stand = db.read(
+        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+    )
     assert {member: one.id for member, one in stand.items()} == {stage.member_ids[0]: receipt.signoff.id}
     history = db.read(
         lambda session, _act: signoffs.history(session, stage.round.id, stage.member_ids[0]), stage.staff
@@ -84,9 +86,9 @@ def test_the_same_act_sent_twice_gives_the_same_receipt(stage):
 def test_what_you_saw_is_what_you_sign(lite, what):
     lite.open()
     shown = lite.shown(lite.member_ids[0])
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         lite.sign(0, shown=replace(shown, **{what: "sha256:" + "0" * 64}))
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         lite.sign(0, shown=replace(shown, submission=None))
 
 
@@ -94,7 +96,7 @@ def test_a_works_list_submitted_meanwhile_is_read_again(lite):
     lite.open()
     shown = lite.shown(lite.member_ids[0])
     lite.submissions[lite.member_ids[0]] = submission(7, 2)
-    with pytest.raises(Stale, match="works list"):
+    with pytest.raises(StaleDataError, match="works list"):
         lite.sign(0, shown=shown)
     receipt = lite.sign(0)
     assert receipt.signoff.works == 7
@@ -110,14 +112,16 @@ def test_a_new_revision_ends_the_vote(stage):
     stage.open()
     stage.sign(0)
     stage.publish(change=lambda code, text: text.replace(DUE, LATER))
-    with pytest.raises(Stale, match="newer revision"):
+    with pytest.raises(StaleDataError, match="newer revision"):
         stage.sign(1)
     assert stage.now().superseded
     assert signoffs.close_due_rounds(stage.staff) == 1
     assert stage.now().state is RoundState.cancelled
     stage.open("1/3")
     assert stage.round.number == 2
-    assert not db.read(lambda session, act: signoffs.standing(session, stage.round.id, act.at), stage.staff)
+    assert not db.read(
+        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+    )
     ballot = db.read(signoffs.ballot, stage.signatories[stage.member_ids[0]], round_id=stage.round.id)
     assert ballot.signed_before is not None  # the page shows what changed since then
 
@@ -182,7 +186,7 @@ def test_staff_that_closes_after_the_deadline_gets_what_the_deadline_gives(lite)
 def test_a_cancelled_vote_is_over(stage):
     stage.open()
     stage.sign(0)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason=" ")
     view = db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="A mistake.")
     assert view.state is RoundState.cancelled
@@ -203,7 +207,9 @@ def test_withdrawing_while_the_vote_is_open(stage):
     stage.sign(0)
     receipt = stage.withdraw(0, key="withdraw-me")
     assert stage.withdraw(0, key="withdraw-me") == receipt
-    assert not db.read(lambda session, act: signoffs.standing(session, stage.round.id, act.at), stage.staff)
+    assert not db.read(
+        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+    )
     with pytest.raises(Conflict, match="no answer"):
         stage.withdraw(0)
     stage.sign(0)
@@ -287,8 +293,10 @@ def test_a_reservation_holds_the_vote_until_it_is_lifted(stage):
     with pytest.raises(Conflict):
         db.run(signoffs.answer_reservation, stage.staff, reservation_id=one.id, answer="Again.")
     assert db.run(signoffs.close_round, stage.staff, round_id=stage.round.id).state is RoundState.carried
-    stand = db.read(lambda session, act: signoffs.standing(session, stage.round.id, act.at), stage.staff)
-    assert stand[stage.member_ids[2]].voice is Voice.approve
+    stand = db.read(
+        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+    )
+    assert stand[stage.member_ids[2]].voice is VoteChoice.approve
 
 
 def test_a_reservation_answered_anew_no_longer_stands(lite):
@@ -333,10 +341,12 @@ def test_a_reservation_answered_anew_no_longer_stands(lite):
 @pytest.mark.asvs("2.2.3")
 def test_incomplete_decisions_are_refused_and_nothing_is_kept(lite, decision, kw, where):
     lite.open()
-    with pytest.raises(Invalid) as caught:
+    with pytest.raises(ValidationError) as caught:
         lite.sign(0, decision, **kw)
     assert where in [problem.where for problem in caught.value.problems]
-    assert not db.read(lambda session, act: signoffs.standing(session, lite.round.id, act.at), lite.staff)
+    assert not db.read(
+        lambda session, act: signoffs.current_signoffs(session, lite.round.id, act.at), lite.staff
+    )
 
 
 def test_only_a_freshly_proven_signatory_of_a_member_on_the_roll_signs(lite):
@@ -345,7 +355,7 @@ def test_only_a_freshly_proven_signatory_of_a_member_on_the_roll_signs(lite):
     good = lite.signatories[member]
     for act, error in [
         (replace(good, roles=frozenset({Role.manager})), Forbidden),
-        (replace(good, proof=Proof(None, "", good.at - timedelta(minutes=6))), ProofNeeded),
+        (replace(good, proof=StepUpProof(None, "", good.at - timedelta(minutes=6))), ProofNeeded),
         (replace(good, proof=None), ProofNeeded),
         (make_act(Role.signatory, member_id="f" * 32, at=AT), NotFound),
         (lite.staff, Forbidden),
@@ -413,11 +423,11 @@ def test_readiness_stops_a_round(lite):
     ]:
         with pytest.raises(Conflict, match=word):
             lite.open(**kw)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         lite.open({"kind": "must_include", "members": ["nobody"]})
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         lite.open("most")
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         lite.open(officers_needed=0)
     db.run(drafting.abandon, lite.staff, letter_id=lite.letter_id)
     with pytest.raises(Conflict, match="given up"):
@@ -451,7 +461,7 @@ def test_members_cannot_open_close_or_cancel(lite):
 def test_an_officer_may_send_it_back(stage):
     stage.open()
     stage.carry()
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(signoffs.refuse, stage.officers[0], round_id=stage.round.id, reason="")
     view = db.run(signoffs.refuse, stage.officers[0], round_id=stage.round.id, reason="A name is wrong.")
     assert view.state == "refused"
@@ -466,7 +476,7 @@ def test_countersigning_shows_the_text_it_is_for(lite):
     with pytest.raises(Conflict, match="not carried"):
         lite.countersign()
     lite.carry()
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(
             signoffs.countersign,
             lite.officers[0],

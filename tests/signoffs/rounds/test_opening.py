@@ -8,8 +8,8 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import system_act
-from portal.core.errors import Conflict, Forbidden, Invalid, Stale
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
@@ -45,7 +45,7 @@ def test_what_members_lack_is_said_with_what_it_means(lite):
     del lite.submissions[first]
     lite.submissions[second] = submission(state="returned")
     for seat in db.read(lambda session, _act: members.live_seats(session, third), lite.staff):
-        db.run(members.end_seat, system_act(AT), seat_id=seat.id)
+        db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     lacks = {one.line.member_id: " ".join(map(str, one.lacks)) for one in look(lite).roll}
     assert "submitted no works list" in lacks[first]
     assert "was returned" in lacks[second]
@@ -56,12 +56,16 @@ def test_who_was_asked_and_does_not_vote_is_told_with_the_reason(lite):
     first, second, third = lite.member_ids
     for member_id, reason in ((first, ""), (second, "We settled alone.")):
         db.run(
-            campaigns.leave, system_act(AT), campaign_id=lite.campaign_id, member_id=member_id, reason=reason
+            campaigns.leave,
+            system_actor(AT),
+            campaign_id=lite.campaign_id,
+            member_id=member_id,
+            reason=reason,
         )
     row = members.MemberRow(
         names={"en": "Late Company, Inc."}, reading="レイト", category="music", slug="late", contact_email="late@example.example",
     )  # fmt: skip
-    late = db.run(members.create_member, system_act(AT), row=row)
+    late = db.run(members.create_member, system_actor(AT), row=row)
     db.run(campaigns.invite_members, lite.staff, campaign_id=lite.campaign_id, member_ids=[late.id])
     looked = look(lite, "1")
     assert [line.member_id for line in looked.lines] == [third]
@@ -114,7 +118,7 @@ def test_the_deadline_is_told_in_the_members_time_zones(lite):
 
 
 def leaves(stage):
-    db.run(campaigns.leave, system_act(AT), campaign_id=stage.campaign_id, member_id=stage.member_ids[0])
+    db.run(campaigns.leave, system_actor(AT), campaign_id=stage.campaign_id, member_id=stage.member_ids[0])
 
 
 def submits(stage):
@@ -143,7 +147,7 @@ MOVES = {
 def test_what_moved_since_it_was_shown_is_not_opened(lite, what):
     was = look(lite, "1").seen
     MOVES[what](lite)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         lite.open("1", seen=was)
     assert not db.read(lambda session, _act: signoffs.rounds_of(session, lite.letter_id), lite.staff)
     now = look(lite, "1").seen
@@ -160,7 +164,7 @@ def test_what_moved_since_it_was_shown_is_not_opened(lite, what):
 )  # fmt: skip
 def test_other_terms_than_those_shown_are_not_opened(lite, other):
     was = look(lite, "1").seen
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         lite.open(**{"rule": "1", "seen": was, **other})
     lite.open("1", seen=was)
 
@@ -196,7 +200,7 @@ def test_only_whoever_may_open_a_vote_looks_ahead(lite):
     for act in (member, replace(lite.staff, roles=frozenset({Role.auditor}))):
         with pytest.raises(Forbidden):
             db.read(signoffs.outlook, act, letter_id=lite.letter_id, rule="1", terms=TERMS)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         look(lite, {"kind": "must_include", "members": ["nobody"]})
 
 

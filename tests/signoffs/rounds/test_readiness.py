@@ -5,8 +5,16 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from portal.core.i18n.messages import say
-from portal.signoffs.rounds.readiness import Facts, Item, RollFacts, SealFacts, Standing, check, may_open
+from portal.core.i18n.messages import msg
+from portal.signoffs.rounds.readiness import (
+    CheckResult,
+    Facts,
+    RollFacts,
+    SealFacts,
+    Severity,
+    check,
+    may_open,
+)
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 LATER = AT + timedelta(days=29)
@@ -15,7 +23,7 @@ GOOD = Facts(
     deadline=AT + timedelta(days=14),
     abandoned=False,
     revision=3,
-    text=(Item("law", Standing.good, say("It pleads a law.")),),
+    text=(CheckResult("law", Severity.good, msg("It pleads a law.")),),
     open_round=False,
     carried_round=False,
     roll=(
@@ -34,44 +42,44 @@ GOOD = Facts(
 def test_a_ready_letter_may_be_voted_on():
     items = check(GOOD)
     assert may_open(items)
-    assert {item.standing for item in items} == {Standing.good}
+    assert {item.standing for item in items} == {Severity.good}
 
 
 @pytest.mark.parametrize(
     ("change", "code", "standing", "word"),
     [
-        ({"abandoned": True}, "letter", Standing.stop, "given up"),
-        ({"revision": None}, "revision", Standing.stop, "no published revision"),
+        ({"abandoned": True}, "letter", Severity.stop, "given up"),
+        ({"revision": None}, "revision", Severity.stop, "no published revision"),
         (
-            {"text": (Item("slots", Standing.stop, say("A place is empty."), "text"),)},
+            {"text": (CheckResult("slots", Severity.stop, msg("A place is empty."), "text"),)},
             "slots",
-            Standing.stop,
+            Severity.stop,
             "empty",
         ),
         (
-            {"text": (Item("talks", Standing.mind, say("No talks."), "text"),)},
+            {"text": (CheckResult("talks", Severity.mind, msg("No talks."), "text"),)},
             "talks",
-            Standing.mind,
+            Severity.mind,
             "No talks",
         ),
-        ({"open_round": True}, "open-round", Standing.stop, "open already"),
-        ({"carried_round": True}, "carried-round", Standing.stop, "carried"),
-        ({"roll": ()}, "roll", Standing.stop, "nobody"),
-        ({"deadline": AT + timedelta(minutes=59)}, "deadline", Standing.stop, "an hour"),
-        ({"unsettled": 3}, "claims", Standing.mind, "3 titles stand"),
-        ({"reachable": False}, "rule", Standing.stop, "cannot be reached"),
-        ({"seal": SealFacts(AT + timedelta(days=27))}, "seal", Standing.stop, "ends on 18 Dec 2026"),
-        ({"seal": SealFacts(LATER, say("The file is not there."))}, "seal", Standing.stop, "not there"),
-        ({"officers": 1, "officers_free": 0}, "officers", Standing.stop, "authority is verified: 1"),
-        ({"officers_free": 1}, "officers", Standing.mind, "who remain: 1"),
+        ({"open_round": True}, "open-round", Severity.stop, "open already"),
+        ({"carried_round": True}, "carried-round", Severity.stop, "carried"),
+        ({"roll": ()}, "roll", Severity.stop, "nobody"),
+        ({"deadline": AT + timedelta(minutes=59)}, "deadline", Severity.stop, "an hour"),
+        ({"unsettled": 3}, "claims", Severity.mind, "3 titles stand"),
+        ({"reachable": False}, "rule", Severity.stop, "cannot be reached"),
+        ({"seal": SealFacts(AT + timedelta(days=27))}, "seal", Severity.stop, "ends on 18 Dec 2026"),
+        ({"seal": SealFacts(LATER, msg("The file is not there."))}, "seal", Severity.stop, "not there"),
+        ({"officers": 1, "officers_free": 0}, "officers", Severity.stop, "authority is verified: 1"),
+        ({"officers_free": 1}, "officers", Severity.mind, "who remain: 1"),
         (
             {"roll": (RollFacts({"en": "Company C"}, False, "submitted"),)},
             "signatories",
-            Standing.mind,
+            Severity.mind,
             "Company C",
         ),
-        ({"roll": (RollFacts({"en": "Company D"}, True, None),)}, "works", Standing.mind, "Company D"),
-        ({"roll": (RollFacts({"en": "Company E"}, True, "returned"),)}, "works", Standing.mind, "Company E"),
+        ({"roll": (RollFacts({"en": "Company D"}, True, None),)}, "works", Severity.mind, "Company D"),
+        ({"roll": (RollFacts({"en": "Company E"}, True, "returned"),)}, "works", Severity.mind, "Company E"),
     ],
 )
 def test_each_item_is_named_with_its_place(change, code, standing, word):
@@ -81,7 +89,7 @@ def test_each_item_is_named_with_its_place(change, code, standing, word):
     assert found[0].standing is standing
     assert word in str(found[0].sentence)
     assert found[0].fix
-    assert may_open(items) is (standing is not Standing.stop)
+    assert may_open(items) is (standing is not Severity.stop)
 
 
 def test_many_names_are_cut():

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -69,7 +69,7 @@ def test_whatever_the_portal_was_down_for(days, open_hours, naps):
 
 def work(at):
     """What the worker does at this time: how many members were reminded."""
-    return reminders.remind_due(system_act(at))
+    return reminders.remind_due(system_actor(at))
 
 
 def record(stage):
@@ -92,7 +92,7 @@ def choose(stage, **choices):
             choices=choices,
         )  # fmt: skip
 
-    db.run(change, system_act(AT))
+    db.run(change, system_actor(AT))
 
 
 def test_who_has_not_answered_is_reminded_on_three_days(stage):
@@ -262,7 +262,7 @@ def test_where_nobody_can_sign_managers_are_written_to(lite):
             seat = next(one for one in members.live_seats(session, lite.member_ids[n], Role.signatory))
             members.end_seat(session, act, seat_id=seat.id)
 
-    db.run(others, system_act(AT))
+    db.run(others, system_actor(AT))
     lite.open()
     found = remind(lite)
     assert (found.sent, found.alone) == (2, 1)

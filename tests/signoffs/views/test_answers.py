@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.errors import Unreachable
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -25,17 +25,21 @@ site = test_voting.site  # the fixture
 
 def colleague(site: Site, *roles: Role):
     person = db.run(
-        identity.create_person, system_act(datetime.now(UTC)), email=f"{new_id()}@example.example", name="Clerk", language="en"
+        identity.create_person, system_actor(datetime.now(UTC)), email=f"{new_id()}@example.example", name="Clerk", language="en"
     )  # fmt: skip
     member_id = site.stage.member_ids[0]
     db.run(
-        members.add_seat, system_act(datetime.now(UTC)), person_id=person.id, member_id=member_id, roles=roles
+        members.add_seat,
+        system_actor(datetime.now(UTC)),
+        person_id=person.id,
+        member_id=member_id,
+        roles=roles,
     )
     return make_act(*roles, person_id=person.id, person_name="Clerk", member_id=member_id)
 
 
 def want_two() -> None:
-    system = system_act(datetime.now(UTC))
+    system = system_actor(datetime.now(UTC))
     one = db.read(lambda session, _act: members.association(session), system)
     db.run(
         members.set_association, system, names=one.names, code=one.code, address=one.address, contact=one.contact,

@@ -225,7 +225,7 @@ def test_withdraw_reservation_cancel_refuse(site):
         section="law",
         reservation="Softer.",
     )
-    stand = db.read(lambda session, act: signoffs.standing(session, round_id, act.at), staff)
+    stand = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
     (one,) = stand.values()
     page = site.get(staff, path)
     assert "Softer." in page
@@ -254,7 +254,9 @@ def test_a_stale_proof_is_asked_for_in_the_form(site):
     assert 'name="code"' in site.get(member, path)
     page = site.post(member, path, 422, **SIGN).get_data(as_text=True)
     assert "confirm that it is you" in page
-    assert not db.read(lambda session, act: signoffs.standing(session, round_id, act.at), site.stage.staff)
+    assert not db.read(
+        lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.stage.staff
+    )
 
 
 def test_other_companies_see_nothing(site):

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import system_act
+from portal.core.actor import system_actor
 from portal.core.i18n.messages import LANGUAGES
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -145,7 +145,7 @@ def registry(names=NAMES):
             },
             weight=n + 1,
         )
-        db.run(members.create_member, system_act(datetime.now(UTC)), row=row)
+        db.run(members.create_member, system_actor(datetime.now(UTC)), row=row)
 
 
 def in_column(html: str, *names: str) -> list[str]:
@@ -272,7 +272,7 @@ def test_the_board(app, staff):
     db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=[one.id for one in found])
     paris = next(one.id for one in found if one.country == "FR")
     db.run(
-        campaigns.answer, system_act(datetime.now(UTC)), campaign_id=campaign.id, member_id=paris, join=True
+        campaigns.answer, system_actor(datetime.now(UTC)), campaign_id=campaign.id, member_id=paris, join=True
     )
     client, here = seated(app, staff), f"/campaigns/{campaign.id}/board"
     english = ("Alpha Ltd", "Midori Co.", "Zeta Inc.")
@@ -402,7 +402,7 @@ def test_statements_do_not_grow_with_the_rows(app, staff):
         for one in ids[first:]:
             db.run(
                 campaigns.answer,
-                system_act(datetime.now(UTC)),
+                system_actor(datetime.now(UTC)),
                 campaign_id=campaign.id,
                 member_id=one,
                 join=True,

@@ -11,9 +11,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, Invalid, NotFound, Stale
+from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationError
 from portal.works import service as works
-from portal.works.claim_rules import NOT_OURS, Answer, Own, State
+from portal.works.claim_rules import NOT_OURS, Answer, MemberClaimStatus, State
 from portal.works.fields.identifiers import check
 from portal.works.fields.work import CoOwner, Kind, Listing, Right, WorkRow
 from portal.works.formats.spreadsheet import read
@@ -106,7 +106,7 @@ def test_a_letter_names_only_its_signatories_as_owners(lite):
 def test_staff_settle_with_a_reason_and_a_third_owner_is_asked_again(stage):
     stage.give(stage.one, MIST)
     stage.give(stage.other, ALSO_MIST)
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="")
     assert db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 1
     assert db.run(works.settle, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 0
@@ -181,15 +181,15 @@ def test_shares_add_up_to_a_hundred_at_most(stage):
     stage.give(stage.one, MIST)
     stage.give(stage.other, ALSO_MIST)
     say(stage, stage.one, said("2/3"))
-    assert own(stage, stage.one)[MIST.title].stands is Own.waits
+    assert own(stage, stage.one)[MIST.title].stands is MemberClaimStatus.waits
     say(stage, stage.other, said("1/2"))
     for act in (stage.one, stage.other):
         (claim,) = own(stage, act).values()
-        assert (claim.stands, open_claims(stage, act)) == (Own.excess, 1)
+        assert (claim.stands, open_claims(stage, act)) == (MemberClaimStatus.excess, 1)
     assert schedule(stage, stage.one, stage.other) == ()
     assert say(stage, stage.other, said("1/3"), days=1) == 1
     assert say(stage, stage.other, said("1/3"), days=2) == 0
-    assert own(stage, stage.one)[MIST.title].stands is Own.joint
+    assert own(stage, stage.one)[MIST.title].stands is MemberClaimStatus.joint
     assert len(schedule(stage, stage.one, stage.other)) == 1
 
 
@@ -227,7 +227,7 @@ def test_what_is_not_ones_own_counts_nowhere(stage):
     db.run(works.return_, stage.staff, **here, submission_id=others.id, reason="Look again.")
     assert [row.title for row in schedule(stage, stage.one)] == [ROCKET.title]
     (claim,) = own(stage, stage.one).values()
-    assert (claim.row.title, claim.stands) == (MIST.title, Own.given_up)
+    assert (claim.row.title, claim.stands) == (MIST.title, MemberClaimStatus.given_up)
     (claim,) = db.read(works.claims, stage.staff, campaign_id=stage.campaign_id)
     assert (list(claim.rows), claim.finding.state) == ([stage.one.member_id], State.nobodys)
     assert say(stage, stage.one, Answer(ours=True), days=1) == 1
@@ -265,7 +265,7 @@ def test_an_answer_outlives_another_way_of_matching(lite):
     lite.give(lite.other, replace(ALSO_MIST, identifiers=(isbn,)))
     (claim,) = own(lite, lite.one).values()
     assert claim.key != before
-    assert claim.stands is Own.given_up
+    assert claim.stands is MemberClaimStatus.given_up
 
 
 SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=Kind.tv, published="2019") for n in (1, 2)]
@@ -295,7 +295,7 @@ def test_what_is_not_ones_own_says_nothing_of_others_with_its_title(stage):
     db.run(works.return_, stage.staff, **stage.here(stage.other), submission_id=others.id, reason="Again.")
     assert len(schedule(stage, stage.one)) == 2
     (claim,) = db.read(works.own_claims, stage.one, **stage.here(stage.one))
-    assert (claim.row.title_en, claim.stands) == ("Salt road", Own.given_up)
+    assert (claim.row.title_en, claim.stands) == ("Salt road", MemberClaimStatus.given_up)
 
 
 def test_an_address_of_many_works_joins_none_of_them(stage):
@@ -348,14 +348,14 @@ def test_staff_say_whose_it_is(stage):
         return db.run(works.settle, act, **here, owners={claim.key: owners}, **more)
 
     for nobody in ([], [stage.stranger.member_id], [one, stage.stranger.member_id]):
-        with pytest.raises(Invalid):
+        with pytest.raises(ValidationError):
             settle(nobody)
     say(stage, stage.one, said("1/2"))
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         settle([one], shown={claim.key: claim.digest})
     assert (settle([one]), settle([one])) == (1, 0)
-    assert own(stage, stage.one)[MIST.title].stands is Own.single
-    assert own(stage, stage.other)[ALSO_MIST.title].stands is Own.others
+    assert own(stage, stage.one)[MIST.title].stands is MemberClaimStatus.single
+    assert own(stage, stage.other)[ALSO_MIST.title].stands is MemberClaimStatus.others
     assert [row.owners for row in schedule(stage, stage.other, stage.one)] == [(one,)]
     assert settle([one, other], days=1) == 1  # they were wrong
     assert [row.owners for row in schedule(stage, stage.other, stage.one)] == [(other, one)]
@@ -525,10 +525,10 @@ def test_many_are_answered_at_once(app):
 
 @pytest.mark.shared
 def test_the_real_lists_give_forty_claims_and_a_schedule_of_2030_works(lite, shared_data):
-    from portal.core.actor import system_act
+    from portal.core.actor import system_actor
     from portal.core.ids import new_id
 
-    system = system_act(AT)
+    system = system_actor(AT)
     files = sorted((shared_data / "catalogue/works").glob("*.csv"))
     members = {file.stem: new_id() for file in files}
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from portal.works.fields import cell_parsers
-from portal.works.fields.cell_parsers import Wrong
+from portal.works.fields.cell_parsers import CellError
 from portal.works.fields.columns import Column, column_of
 from portal.works.fields.identifiers import Scheme, check
 from portal.works.fields.work import WorkRow
@@ -50,7 +50,7 @@ def test_several_numbers_in_a_cell(column, text, found):
 
 
 def test_one_wrong_number_in_a_cell_is_said():
-    with pytest.raises(Wrong, match="9784088725094"):
+    with pytest.raises(CellError, match="9784088725094"):
         cell_parsers.identifiers(Column.isbn, "9784088725093; 9784088725094")
 
 

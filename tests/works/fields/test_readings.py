@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound, Stale
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.works import service as works
 from portal.works.fields import readings
 from portal.works.fields.work import Kind, WorkRow
@@ -101,10 +101,10 @@ def test_what_was_not_on_the_screen_is_refused(database):
     stage.fill(stage.one, ROCKET)
     shown = stage.list(stage.one).version
     stage.fill(stage.one, TITLED)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         give(stage, stage.one, {1: "シオサイロケット"}, shown=shown)
     for given_, where in (({1: "x" * 501}, "1"), ({1: " "}, "")):
-        with pytest.raises(Invalid) as refused:
+        with pytest.raises(ValidationError) as refused:
             give(stage, stage.one, given_)
         assert [problem.where for problem in refused.value.problems] == [where]
     stage.submit(stage.one)

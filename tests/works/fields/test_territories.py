@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from portal.works.fields.columns import Column
 from portal.works.fields.territories import WORLD, UnknownTerritory, codes, name, normal, parse, written
-from portal.works.fields.validation import Works, row_from_cells
+from portal.works.fields.validation import WorkColumns, row_from_cells
 from portal.works.fields.work import Kind, Listing, WorkRow, from_json
 from portal.works.formats.spreadsheet import read, write_csv
 from portal.works.repository import COLUMNS, columns_of, works_of
@@ -78,7 +78,10 @@ def test_a_row_with_territories_has_another_and_comes_back():
 
 def test_stored_and_read_again():
     rows = (OLD, WorkRow("A", territories=("FR", "JP"), consent=Listing.withheld))
-    assert tuple(works_of(zip(*(columns_of(Works.of(rows))[name] for name in COLUMNS), strict=True))) == rows
+    assert (
+        tuple(works_of(zip(*(columns_of(WorkColumns.of(rows))[name] for name in COLUMNS), strict=True)))
+        == rows
+    )
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ from pathlib import Path
 import pytest
 
 from portal.lib.spreadsheets import workbook_reader
-from portal.lib.spreadsheets.reader import How
+from portal.lib.spreadsheets.reader import ReadOptions
 from portal.works.formats.spreadsheet import ReadError, Wanted, read
 from tests.works.workbooks import (
     BOOK,
@@ -317,17 +317,17 @@ def test_what_gets_past_the_guard_dies_alone(monkeypatch):
 @pytest.mark.parametrize(
     ("data", "how", "reason"),
     [
-        ("題名\n霧\n".encode(), How("euc_jp"), "line 1 are not in the encoding euc_jp"),
-        (b"Title\nA\n\xff\n", How("utf-8"), "line 3 are not in the encoding utf-8"),
-        (b"Title\nA\n", How("nothing"), "No encoding"),
-        (b"Title\nA\n", How("zlib"), "No encoding"),
-        (b"Title\nA\n", How("punycode"), "No encoding"),
-        (b"Title\nA\n", How("xlsx"), "text, not a workbook"),
-        (b"Title\nA\n", How("", "ab"), "cannot part cells"),
-        (b"Title\nA\n", How("", '"'), "cannot part cells"),
-        (GOOD, How(sheet="Other"), "no sheet “Other” with any content. There is: Works"),
-        (GOOD, How(sheet="x" * 1_000_000), "no sheet"),
-        (GOOD, How("cp932"), "workbook, not text"),
+        ("題名\n霧\n".encode(), ReadOptions("euc_jp"), "line 1 are not in the encoding euc_jp"),
+        (b"Title\nA\n\xff\n", ReadOptions("utf-8"), "line 3 are not in the encoding utf-8"),
+        (b"Title\nA\n", ReadOptions("nothing"), "No encoding"),
+        (b"Title\nA\n", ReadOptions("zlib"), "No encoding"),
+        (b"Title\nA\n", ReadOptions("punycode"), "No encoding"),
+        (b"Title\nA\n", ReadOptions("xlsx"), "text, not a workbook"),
+        (b"Title\nA\n", ReadOptions("", "ab"), "cannot part cells"),
+        (b"Title\nA\n", ReadOptions("", '"'), "cannot part cells"),
+        (GOOD, ReadOptions(sheet="Other"), "no sheet “Other” with any content. There is: Works"),
+        (GOOD, ReadOptions(sheet="x" * 1_000_000), "no sheet"),
+        (GOOD, ReadOptions("cp932"), "workbook, not text"),
     ],
 )
 def test_what_somebody_says_may_not_fit(data, how, reason):

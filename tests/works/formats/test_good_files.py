@@ -6,7 +6,7 @@ import io
 import pytest
 import xlsxwriter
 
-from portal.lib.spreadsheets.reader import How
+from portal.lib.spreadsheets.reader import ReadOptions
 from portal.works.fields.work import Kind
 from portal.works.formats.spreadsheet import SMALL_ROWS, Wanted, is_small, read
 from tests.works.workbooks import (
@@ -137,9 +137,9 @@ def test_a_european_file_in_its_own_encoding():
 @pytest.mark.parametrize(
     ("data", "how"),
     [
-        ("题名,Title\n1,달빛\n2,별\n".encode("gb18030"), How("gb18030")),
-        (TABLE.encode("cp932"), How("cp932", ",")),
-        (TABLE.encode(), How("", ",")),
+        ("题名,Title\n1,달빛\n2,별\n".encode("gb18030"), ReadOptions("gb18030")),
+        (TABLE.encode("cp932"), ReadOptions("cp932", ",")),
+        (TABLE.encode(), ReadOptions("", ",")),
     ],
 )
 def test_what_somebody_says_counts(data, how):
@@ -311,7 +311,9 @@ def test_a_sheet_can_be_chosen_and_hidden_ones_are_not_offered():
 
     data = by_program(write)
     assert check(data, {"title": ["漫画"]}).sheets == ("漫画", "映画")
-    assert check(data, {"title": ["映画"]}, Wanted(How(sheet="映画"))).how == How("xlsx", "", "映画")
+    assert check(data, {"title": ["映画"]}, Wanted(ReadOptions(sheet="映画"))).how == ReadOptions(
+        "xlsx", "", "映画"
+    )
 
 
 STRICT = {
@@ -412,7 +414,7 @@ OPEN = {
 
 @pytest.mark.parametrize("trait", OPEN)
 def test_opendocument(trait):
-    assert check(OPEN[trait], RIGHT).how == How("ods", "", "Works")
+    assert check(OPEN[trait], RIGHT).how == ReadOptions("ods", "", "Works")
 
 
 def test_a_long_list_is_no_small_file_in_opendocument_either():

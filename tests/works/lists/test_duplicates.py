@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, NotFound, Stale
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError
 from portal.works import service as works
 from portal.works.fields.identifiers import check
 from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, WorkRow
@@ -139,7 +139,7 @@ def test_only_the_member_decides_and_only_on_what_it_sees(lite, use_case):
     for act, refusal in ((lite.other, NotFound), (lite.staff, Forbidden)):
         with pytest.raises(refusal):
             decide(lite, use_case, 1, 2, act=act)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         decide(lite, use_case, 1, 2, shown=0)
     for first, second in ((1, 1), (1, 3), (3, 1)):
         with pytest.raises(NotFound):

@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.errors import Conflict, NotFound, Stale
+from portal.core.errors import Conflict, NotFound, StaleDataError
 from portal.works import service as works
 from portal.works.fields.columns import Column
 from portal.works.fields.work import Listing, WorkRow
@@ -55,7 +55,7 @@ def test_the_last_change_of_a_draft_can_be_undone_once(stage, change):
     db.run(works.undo_last, act, **here, shown=version(act, here))
     assert everything(act, here) == before
     assert not db.read(works.works_list, act, **here).undoable
-    with pytest.raises(Stale, match="cannot be undone"):
+    with pytest.raises(StaleDataError, match="cannot be undone"):
         db.run(works.undo_last, act, **here, shown=version(act, here))
     assert staged() == 0
 
@@ -66,7 +66,7 @@ def test_what_somebody_changed_since_is_not_undone(stage):
     db.run(works.delete_row, act, **here, number=1, shown=version(act, here))
     shown = version(act, here)
     db.run(works.delete_row, act, **here, number=2, shown=shown)
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(works.undo_last, act, **here, shown=shown)
     db.run(works.undo_last, act, **here, shown=version(act, here))
     assert [number for number, _ in everything(act, here)] == [2, 3]

@@ -7,12 +7,12 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.core.errors import Forbidden, Stale
+from portal.core.errors import Forbidden, StaleDataError
 from portal.tasks import service as tasks
 from portal.works import service as works
 from portal.works.fields.columns import Column
 from portal.works.fields.work import Kind, WorkRow
-from portal.works.formats.spreadsheet import How, Wanted, read
+from portal.works.formats.spreadsheet import ReadOptions, Wanted, read
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import seated, submit
 from tests.works.sample_lists import Stage, set_stage
@@ -86,7 +86,7 @@ def test_what_was_detected_is_overruled(member):
     member.gives("Title;Year\nGarçon;2001\n".encode("cp1252"))
     preview = member.preview()
     assert member.sends("/read", encoding="cp1252", separator=",", head="0").status_code == 303
-    assert member.preview().how == How("cp1252", ",", "")
+    assert member.preview().how == ReadOptions("cp1252", ",", "")
     assert member.preview().upload.id != preview.upload.id
 
 
@@ -281,7 +281,7 @@ def test_a_reading_that_is_not_on_the_screen_any_more_is_not_confirmed(member):
     member.gives(b"Title\nA\n")
     old = member.preview().upload.id
     member.gives(b"Title\nA\n")
-    with pytest.raises(Stale):
+    with pytest.raises(StaleDataError):
         db.run(works.confirm_upload, member.stage.one, **member.here(), shown=old)
 
 

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from portal.works.fields.columns import Column
 from portal.works.fields.identifiers import check
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import CoOwner, Kind, OtherTitle, Right, Role, TitleType, WorkRow
 from portal.works.matching import diff
 from portal.works.matching.diff import COMPARED, differences, paired
@@ -18,7 +18,9 @@ MIST = WorkRow("霧", kind=Kind.tv, published="2014", code="a-1", title_en="Mist
 
 
 def targets(there, given, *columns):
-    found = paired(Works.of(there), range(1, len(there) + 1), Works.of(given), frozenset(columns or Column))
+    found = paired(
+        WorkColumns.of(there), range(1, len(there) + 1), WorkColumns.of(given), frozenset(columns or Column)
+    )
     return found.targets, found.same, list(found.works)
 
 
@@ -111,7 +113,7 @@ def test_only_the_line_is_not_compared():
 def test_differences_name_the_fields():
     before = [MIST, WorkRow("gone")]
     after = [WorkRow("new"), WorkRow("霧", kind=Kind.tv, published="2015", code="a-1", title_en="Mist")]
-    found = differences(Works.of(before), Works.of(after))
+    found = differences(WorkColumns.of(before), WorkColumns.of(after))
     assert [
         (one.before and one.before.title, one.after and one.after.title, one.fields) for one in found
     ] == [
@@ -129,14 +131,14 @@ rows = st.builds(
 
 @given(st.lists(rows, max_size=6))
 def test_a_list_given_once_more_changes_nothing(works):
-    found = paired(Works.of(works), range(len(works)), Works.of(works))
+    found = paired(WorkColumns.of(works), range(len(works)), WorkColumns.of(works))
     assert sorted(found.targets) == list(range(len(works)))
     assert list(found.works) == works
 
 
 @given(st.lists(rows, max_size=6), st.lists(rows, max_size=6))
 def test_every_target_is_a_row_and_stands_once(there, new):
-    found = paired(Works.of(there), range(1, len(there) + 1), Works.of(new))
+    found = paired(WorkColumns.of(there), range(1, len(there) + 1), WorkColumns.of(new))
     given_targets = [one for one in found.targets if one is not None]
     assert len(set(given_targets)) == len(given_targets)
     assert set(given_targets) <= set(range(1, len(there) + 1))

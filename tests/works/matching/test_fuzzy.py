@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from rapidfuzz.fuzz import ratio
 
 from portal.works.fields.identifiers import check
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import Kind, WorkRow
 from portal.works.matching import fuzzy as module
 from portal.works.matching.fuzzy import ALIKE, alike, doubles, near
@@ -47,7 +47,7 @@ def found(one, other):
     ],
 )
 def test_a_slip_is_near_and_a_part_of_a_series_is_not(one, other, score):
-    said = near(Works.of([WorkRow(one), WorkRow(other)]))
+    said = near(WorkColumns.of([WorkRow(one), WorkRow(other)]))
     assert [pair.score for pair in said] == ([score] if score else [])
 
 
@@ -93,7 +93,7 @@ def test_a_sure_pair_is_told_once_and_first():
         WorkRow(LONG),
         WorkRow(SLIP, identifiers=(ISBN,)),
     ]
-    assert [(one.first, one.second, one.score) for one in doubles(Works.of(rows))] == [
+    assert [(one.first, one.second, one.score) for one in doubles(WorkColumns.of(rows))] == [
         (0, 3, 100),
         (0, 2, 91),
         (2, 3, 91),
@@ -115,7 +115,7 @@ def test_no_near_title_is_missed(titles, data):
         for (a, one), (b, other) in combinations(enumerate(given_titles), 2)
         if ratio(one, other) >= ALIKE
     }
-    said = near(Works.of([WorkRow(title) for title in given_titles]))
+    said = near(WorkColumns.of([WorkRow(title) for title in given_titles]))
     assert {(one.first, one.second) for one in said} == expected
 
 
@@ -130,7 +130,7 @@ def test_how_many_titles_are_compared_grows_with_the_list_and_not_with_its_squar
         ]
         titles = [f"{title}{kana[n // 30 % 30]}{kana[n // 900]}" for n, title in enumerate(titles)]
         compared.clear()
-        near(Works.of([WorkRow(title) for title in titles]))
+        near(WorkColumns.of([WorkRow(title) for title in titles]))
         return len(compared)
 
     few, many = count(500), count(4_000)
@@ -138,4 +138,4 @@ def test_how_many_titles_are_compared_grows_with_the_list_and_not_with_its_squar
 
 
 def test_a_title_that_many_works_have_is_near_to_none():
-    assert near(Works.of([WorkRow("無題", published="2001")] * 30)) == ()
+    assert near(WorkColumns.of([WorkRow("無題", published="2001")] * 30)) == ()

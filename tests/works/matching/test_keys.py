@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.works.fields.identifiers import check
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import Kind, OtherTitle, TitleType, WorkRow
 from portal.works.formats.spreadsheet import read
 from portal.works.matching.keys import (
@@ -169,7 +169,7 @@ def test_an_address_that_many_works_have_names_none_of_them():
     assert groups(*lists(a=many, b=many[:1], c=[WorkRow("Salt", url=site)])) == [
         [("a", 1), ("b", 1), ("c", 1)]
     ]
-    assert list(telling(keys_each(Works.of(many)))) == [(f"title:other::work{n}",) for n in range(3)]
+    assert list(telling(keys_each(WorkColumns.of(many)))) == [(f"title:other::work{n}",) for n in range(3)]
 
 
 def test_three_owners_are_one_group_and_the_surest_key_names_it():
@@ -211,7 +211,7 @@ full_rows = st.builds(
 
 @given(st.lists(full_rows, max_size=8))
 def test_keys_of_many_works_are_those_of_each(some):
-    assert list(keys_each(Works.of(some))) == [keys_of(row) for row in some]
+    assert list(keys_each(WorkColumns.of(some))) == [keys_of(row) for row in some]
 
 
 def test_a_work_is_known_by_its_other_titles_but_not_by_vague_ones():
@@ -230,7 +230,7 @@ def test_what_repeats_an_earlier_work_is_found_as_by_looking_at_each(some):
         expected += [(at, place) for at in same[:1]]
         for key in keys_of(row):
             first.setdefault(key, place)
-    assert repeated(Works.of(some)) == tuple(expected)
+    assert repeated(WorkColumns.of(some)) == tuple(expected)
 
 
 def test_a_title_that_many_works_have_names_none_of_them():
@@ -240,7 +240,7 @@ def test_a_title_that_many_works_have_names_none_of_them():
     assert shared_works(lists(a=untitled[4:], b=untitled[4:]))
     found = shared_works(lists(a=untitled, b=untitled))
     assert [[one.number for one in s.rows] for s in found] == [[4, 4]]
-    kept = list(telling(keys_each(Works.of(untitled))))
+    kept = list(telling(keys_each(WorkColumns.of(untitled))))
     assert [len(keys) for keys in kept] == [0, 0, 0, 1] + [0] * (OFTEN - 3)
 
 

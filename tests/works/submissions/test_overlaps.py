@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.works import service as works
 from portal.works.fields.identifiers import check
-from portal.works.fields.validation import Works
+from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
 from portal.works.matching.keys import keys_each, keys_of, packed_keys, unpacked_keys
 from portal.works.submissions.overlaps import numbers_of
@@ -41,13 +41,13 @@ def open_claims(stage: Stage) -> int:
 
 
 def test_packed_keys_are_given_back_with_their_works():
-    some = Works.of([MIST, WorkRow("！", identifiers=(ISBN,)), WorkRow("A", url="https://c.example/1")])
+    some = WorkColumns.of([MIST, WorkRow("！", identifiers=(ISBN,)), WorkRow("A", url="https://c.example/1")])
     keys, numbers = packed_keys(some)
     count = [len(one) for one in keys_each(some)]
     assert list(unpacked_keys(numbers, "i")) == [1] * count[0] + [2] * count[1] + [3] * count[2]
     assert len(set(unpacked_keys(keys))) == sum(count)
     assert list(unpacked_keys(keys))[:1] == list(unpacked_keys(packed_keys(some[:1])[0]))[:1]
-    assert packed_keys(Works.of(())) == (b"", b"")
+    assert packed_keys(WorkColumns.of(())) == (b"", b"")
 
 
 def test_only_what_several_members_list_is_a_row(stage):

@@ -17,12 +17,12 @@ from hypothesis import strategies as st
 from werkzeug.datastructures import MultiDict
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, Invalid, NotFound
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.notifications import delivery, mailer
 from portal.works import service as works
 from portal.works.fields.columns import Column
 from portal.works.fields.identifiers import check
-from portal.works.fields.validation import Works, row_from_cells
+from portal.works.fields.validation import WorkColumns, row_from_cells
 from portal.works.fields.work import CoOwner, Kind, Listing, OtherTitle, Right, Role, TitleType, WorkRow
 from portal.works.forms import RowForm
 from portal.works.matching import diff
@@ -207,12 +207,12 @@ def test_a_remark_does_not_go_over_to_a_work_that_is_new(stage):
 def test_a_remark_is_for_staff_alone_until_it_is_sent_and_stays_as_it_was_sent(lite):
     found = lite.give(lite.one, MIST)
     here = {**lite.here(lite.one), "submission_id": found.id}
-    with pytest.raises(Invalid):
+    with pytest.raises(ValidationError):
         send_back(lite, found, " ")
     remark(lite, found, 1)
     assert db.read(works.remarks_at, lite.one, **here) == ({}, ())
     assert db.read(works.remarks_at, lite.staff, **here)[0][1].text == "The year?"
-    for number, text, refusal in ((2, "x", NotFound), (0, "x", NotFound), (1, "x" * 1001, Invalid)):
+    for number, text, refusal in ((2, "x", NotFound), (0, "x", NotFound), (1, "x" * 1001, ValidationError)):
         with pytest.raises(refusal):
             remark(lite, found, number, text)
     with pytest.raises(Forbidden):
@@ -295,8 +295,8 @@ NIGHT = WorkRow("夜の周波数", kind=Kind.tv, published="2001", code="n-1")
     ],
 )  # fmt: skip
 def test_differences(now, found):
-    was = Works.of((MIST, ROCKET, NIGHT))
-    assert differences(was, Works.of(now)) == tuple(Difference(*one) for one in found)
+    was = WorkColumns.of((MIST, ROCKET, NIGHT))
+    assert differences(was, WorkColumns.of(now)) == tuple(Difference(*one) for one in found)
 
 
 @settings(max_examples=sample_size(60))
@@ -304,7 +304,7 @@ def test_differences(now, found):
 def test_differences_make_the_one_list_of_the_other(before, after):
     """Whatever is taken for the same: the changes turn one list into the other, but for its order."""
     left = list(before)
-    for one in differences(Works.of(before), Works.of(after)):
+    for one in differences(WorkColumns.of(before), WorkColumns.of(after)):
         if one.before is not None:
             left.remove(one.before)
         if one.after is not None:
@@ -361,7 +361,10 @@ def test_two_thousand_works_are_compared_with_a_look_at_each(monkeypatch):
         WorkRow(f"作品 {number}", kind=Kind.tv, published="2001", code=f"c{number}")
         for number in range(2_000)
     ]
-    was, now = Works.of(rows), Works.of(replace(one, code="", title=f"{one.title}x") for one in rows)
+    was, now = (
+        WorkColumns.of(rows),
+        WorkColumns.of(replace(one, code="", title=f"{one.title}x") for one in rows),
+    )
     assert len(differences(was, now)) == 2_000
     assert 0 < len(looks) <= 2_000
     assert changes.written(differences(was, now[:1]), "en").count(b"\r\n") == 2_002

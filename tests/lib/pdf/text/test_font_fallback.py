@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.lib.pdf.canvas import Sheet
+from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.metadata import About
 from portal.lib.pdf.text.bidi import has_right_to_left
 from portal.lib.pdf.text.font_fallback import (
@@ -30,7 +30,7 @@ def faces(text, style="serif", language="ja"):
 
 
 def printed(lines, style="serif", language="ja"):
-    sheet = Sheet(ABOUT)
+    sheet = PdfCanvas(ABOUT)
     for number, line in enumerate(lines):
         with sheet.marked(sheet.tags.root.add("P")):
             sheet.words(60, 780 - 20 * number, line, 11, style=family(style, language))

@@ -1,0 +1,108 @@
+"""Keep the module paths and names of version 0.1 working, with a `DeprecationWarning`.
+
+``_compat.json`` holds the table. An old path imports the same module object as the new one, so classes, state
+and monkeypatching agree. Type checkers do not see these aliases.
+"""
+
+from __future__ import annotations
+
+import importlib.util
+import json
+import sys
+import warnings
+from collections.abc import Callable, Sequence
+from importlib.abc import Loader, MetaPathFinder
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Any, Final
+
+_TABLE: Final = json.loads(Path(__file__).with_suffix(".json").read_bytes())
+MODULES: Final[dict[str, str]] = _TABLE["modules"]
+"""Old module path -> current module path."""
+NAMES: Final[dict[str, dict[str, str]]] = _TABLE["names"]
+"""Current module path -> {old attribute: "module:attribute"}, for names that were renamed or moved out."""
+ORIGINS: Final[dict[str, str]] = _TABLE["origins"]
+"""Current "module:name" of a function or class -> its "module:name" in version 0.1, where they differ."""
+
+_OLD_PACKAGES: Final = {path.rpartition(".")[0] for path in MODULES}
+
+
+def install() -> None:
+    """Register the import hook."""
+    sys.meta_path.insert(0, _Finder())
+
+
+def get_original_name(module: str, qualname: str) -> str:
+    """Return the dotted name that a function had in version 0.1, for metric labels that must not change."""
+    name, dot, attribute = qualname.partition(".")
+    current = f"{module}:{name}"
+    return ORIGINS.get(current, current).replace(":", ".") + dot + attribute
+
+
+def _warn(old: str, new: str) -> None:
+    warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=_count_own_frames())
+
+
+def _count_own_frames() -> int:
+    """Return the `warnings.warn` stack level of the code that used the old name."""
+    frame, level = sys._getframe(1), 1  # noqa: SLF001 - the warnings module does the same
+    while frame.f_back and frame.f_code.co_filename in {__file__, importlib.__file__}:
+        frame, level = frame.f_back, level + 1
+    return level
+
+
+def _make_getattr(path: str) -> Callable[[str], Any]:
+    """Return a module ``__getattr__`` (PEP 562) that resolves the old attributes and submodules of *path*."""
+
+    def get_old_attribute(name: str) -> Any:
+        if target := NAMES.get(path, {}).get(name):
+            module, _, attribute = target.partition(":")
+            _warn(f"{path}.{name}", target.replace(":", "."))
+            value = importlib.import_module(module)
+            return getattr(value, attribute) if attribute else value
+        if f"{path}.{name}" in MODULES:
+            return importlib.import_module(f"{path}.{name}")
+        raise AttributeError(f"module {path!r} has no attribute {name!r}")
+
+    return get_old_attribute
+
+
+class _AliasLoader(Loader):
+    """Load an old path as the current module. An old package stays a stub, so that its submodules resolve."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        path = module.__name__
+        _warn(path, MODULES[path])
+        if path in _OLD_PACKAGES:
+            vars(module)["__getattr__"] = _make_getattr(path)
+        else:
+            sys.modules[path] = importlib.import_module(MODULES[path])
+
+    def get_code(self, path: str) -> CodeType | None:
+        """Support ``python -m OLD_PATH``."""
+        spec = importlib.util.find_spec(MODULES[path])
+        assert spec is not None and isinstance(spec.loader, SourceFileLoader)  # noqa: PT018 - for mypy
+        return spec.loader.get_code(spec.name)
+
+
+class _FallbackLoader(SourceFileLoader):
+    """Load a current module, and give it a ``__getattr__`` for its old attributes."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        super().exec_module(module)
+        vars(module)["__getattr__"] = _make_getattr(module.__name__)
+
+
+class _Finder(MetaPathFinder):
+    def find_spec(
+        self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        if fullname in MODULES:
+            return ModuleSpec(fullname, _AliasLoader(), is_package=fullname in _OLD_PACKAGES)
+        if fullname not in NAMES and fullname not in _OLD_PACKAGES:
+            return None
+        spec = PathFinder.find_spec(fullname, path, target)
+        if spec is not None and spec.origin is not None:
+            spec.loader = _FallbackLoader(fullname, spec.origin)
+        return spec
