@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import re
 import tomllib
 from collections.abc import Mapping
 from datetime import date, datetime
 from typing import Any
+
+import tomli_w
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -59,24 +60,13 @@ def place_in(text: str, name: str, path: str) -> str:
 
 
 def toml_of(value: Mapping[str, Any], within: str = "") -> str:
-    """The TOML text of a JSON object without null; `parse_toml` gives the object back."""
-    lines, tables = [], []
-    for key, one in value.items():
-        name = f"{within}{key}"
-        if isinstance(one, Mapping) and not all(isinstance(text, str) for text in one.values()):
-            tables.append(f"\n[{name}]\n{toml_of(one, f'{name}.')}")
-        elif isinstance(one, list) and any(isinstance(entry, Mapping) for entry in one):
-            tables += [f"\n[[{name}]]\n{toml_of(entry, f'{name}.')}" for entry in one]
-        else:
-            lines.append(f"{key} = {_inline(one)}\n")
-    return "".join((*lines, *tables))
-
-
-def _inline(value: Any) -> str:
-    """A value on one line: TOML writes texts, numbers, truth and lists of them as JSON does."""
-    if isinstance(value, Mapping):
-        return "{ " + ", ".join(f"{key} = {_inline(one)}" for key, one in value.items()) + " }"
-    return json.dumps(value, ensure_ascii=False)
+    """Serialize a JSON object without nulls as TOML. *within* is a dotted prefix for its tables' names."""
+    if not within:
+        return tomli_w.dumps(value)
+    path = within.removesuffix(".")
+    for name in reversed(path.split(".")):
+        value = {name: value}
+    return tomli_w.dumps(value).removeprefix(f"[{path}]\n")
 
 
 class Reader:
