@@ -1,10 +1,11 @@
-"""The topology for many associations as plain processes here: ``python deploy/loopback.py FOLDER``.
+"""Run the high-availability topology as local processes: ``python deploy/loopback.py FOLDER``.
 
-A proxy with TLS, two web nodes, two workers, PostgreSQL with a synchronous standby, files in a bucket.
-Each node has a folder of its own, with the same keys in it; they share nothing but database and bucket.
-What runs here is what a machine each would run: the commands are read from the units beside this file, and
-the proxy's settings are nginx.conf (or Caddyfile) as it stands, the two databases are made by the scripts of
-compose.yaml. Needs nginx or Caddy, PostgreSQL's and MinIO's programs.
+It consists of a TLS proxy, two web nodes, two workers, PostgreSQL with a synchronous standby, and a bucket
+for files. Each node has its own folder with a copy of the keys; nodes share only the database and the bucket.
+
+The processes are the ones a real deployment runs. Commands come from the systemd units in this folder, the
+proxy uses nginx.conf (or Caddyfile), and the databases are set up by the scripts of compose.yaml. Requires
+nginx or Caddy, PostgreSQL and MinIO.
 """
 
 from __future__ import annotations
@@ -27,22 +28,22 @@ from urllib.request import urlopen
 ROOT = Path(__file__).resolve().parent.parent
 NODES = ("web1", "web2", "worker1", "worker2")
 BUCKET_KEY, BUCKET_SECRET = "portal", "a secret of this topology"
-DATABASE_PASSWORD = "another-one"  # noqa: S105 - of databases that end with this program
+DATABASE_PASSWORD = "another-one"  # noqa: S105 - for temporary databases
 PATIENCE = 60.0
-"""Seconds within which each part answers after its start."""
+"""Seconds to wait for each process to respond after it starts."""
 
 
 def program(name: str) -> str:
-    """The path of a program, also where Debian keeps PostgreSQL's. Raises `FileNotFoundError`."""
-    found = shutil.which(name, path=os.environ.get("PATH", "") + ":/usr/sbin")
-    places = sorted(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"))
-    if found is None and not places:
+    """Return a program's path, also searching Debian's PostgreSQL folders. Raises `FileNotFoundError`."""
+    on_path = shutil.which(name, path=os.environ.get("PATH", "") + ":/usr/sbin")
+    candidates = sorted(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"))
+    if on_path is None and not candidates:
         raise FileNotFoundError(f"{name} is not installed")
-    return found or str(places[-1])
+    return on_path or str(candidates[-1])
 
 
 def free_port() -> int:
-    """A port of this machine that nobody listens at."""
+    """Return an unused local TCP port."""
     with closing(socket.socket()) as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
@@ -50,33 +51,34 @@ def free_port() -> int:
 
 
 def wait(what: str, until: Callable[[], bool], seconds: float = PATIENCE) -> float:
-    """Wait *until* it is so; how many seconds that took. Raises `TimeoutError`."""
-    begun = time.monotonic()
+    """Wait for *until* to return True, and return the seconds elapsed. Raises `TimeoutError`."""
+    started = time.monotonic()
     while not until():
-        if time.monotonic() - begun > seconds:
+        if time.monotonic() - started > seconds:
             raise TimeoutError(f"{what}: not within {seconds:g} seconds")
         time.sleep(0.05)
-    return time.monotonic() - begun
+    return time.monotonic() - started
 
 
 def children(pid: int) -> list[int]:
-    """The processes that this one has started."""
-    found = subprocess.run([program("pgrep"), "-P", str(pid)], check=False, capture_output=True)  # noqa: S603 - our own command
-    return [int(one) for one in found.stdout.split()]
+    """Return the IDs of the child processes of *pid*."""
+    result = subprocess.run([program("pgrep"), "-P", str(pid)], check=False, capture_output=True)  # noqa: S603 - fixed command
+    return [int(child) for child in result.stdout.split()]
 
 
 def _script(name: str) -> str:
-    """A file beside this one, read by us: a program that runs as somebody else may not reach it."""
+    """Read a file in ``deploy/``. A process that runs as another user may be unable to open it."""
     return (ROOT / "deploy" / name).read_text("utf-8")
 
 
 @dataclass
 class Topology:
-    """All of it in *folder*; ``with Topology(folder) as it`` starts, and ends what still runs.
+    """A deployment in *folder*, as a context manager that starts and stops all of its processes.
 
-    Names of processes: ``primary``, ``standby``, ``bucket``, ``proxy`` and the *nodes*, which are ``web`` or
-    ``worker`` with a number. *database* is ``pair`` (PostgreSQL with a synchronous standby), ``postgres``
-    (alone) or ``sqlite``. Nodes that are not *apart* share one folder, as on one machine, and need no bucket.
+    The processes are named ``primary``, ``standby``, ``bucket``, ``proxy`` and the *nodes*, which are ``web``
+    or ``worker`` followed by a number. *database* is ``pair`` (PostgreSQL with a synchronous standby),
+    ``postgres`` (no standby) or ``sqlite``. If *apart* is false, the nodes share one folder, as on a single
+    machine, and need no bucket.
     """
 
     folder: Path
@@ -84,26 +86,26 @@ class Topology:
     database: Literal["pair", "postgres", "sqlite"] = "pair"
     apart: bool = True
     proxy: str = "nginx"
-    """Or ``caddy``."""
+    """Either ``nginx`` or ``caddy``."""
     settings: Mapping[str, str] = field(default_factory=dict)
-    """More for the environment of every node."""
+    """Extra environment variables for every node."""
     ports: dict[str, int] = field(default_factory=dict)
     processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
     _end: ExitStack = field(default_factory=ExitStack)
 
     @property
     def url(self) -> str:
-        """The address that people use."""
+        """The portal's public URL."""
         return f"https://localhost:{self.ports['proxy']}"
 
     @property
     def trust(self) -> ssl.SSLContext:
-        """For clients: the proxy's certificate, made for this run, is the only one that is trusted."""
+        """A client TLS context that trusts only the proxy certificate generated for this run."""
         return ssl.create_default_context(cafile=str(self.folder / "tls.pem"))
 
     def __enter__(self) -> Self:
         self.folder.mkdir(parents=True, exist_ok=True)
-        self.folder.chmod(0o755)  # PostgreSQL runs as somebody else where this is run as root
+        self.folder.chmod(0o755)  # Under root, PostgreSQL runs as another user.
         self._end.callback(self._stop)
         try:
             names = ("primary", "standby", "bucket", "proxy", *self.nodes)
@@ -125,28 +127,28 @@ class Topology:
     def __exit__(self, *_: object) -> None:
         self._end.close()
 
-    # --- where it runs: all on this machine, or as a subclass has it -----------------------------
+    # --- Placement of processes (subclasses may override) ---
 
     def at(self, name: str) -> str:  # noqa: ARG002 - for subclasses
-        """The IP address at which a process listens."""
+        """Return the IP address that a process listens on."""
         return "127.0.0.1"
 
     def within(self, name: str) -> Sequence[str]:  # noqa: ARG002 - for subclasses
-        """What stands before the command of a process; it becomes the database's own user by itself."""
+        """Return a prefix for a process's command. A prefix must switch to the database user itself."""
         return ()
 
-    # --- what may be done to it -----------------------------------------------------------------
+    # --- Operations ---
 
     def answers(self, path: str = "/readyz") -> bool:
-        """Whether the portal answers through the proxy that all is well."""
+        """Return True if *path* responds with status 200 through the proxy."""
         try:
-            with urlopen(self.url + path, timeout=5, context=self.trust) as answer:  # noqa: S310 - our own address
-                return bool(answer.status == 200)
+            with urlopen(self.url + path, timeout=5, context=self.trust) as response:  # noqa: S310 - our own URL
+                return bool(response.status == 200)
         except OSError:
             return False
 
     def living(self) -> set[int]:
-        """The ids of the processes that do the nodes' work."""
+        """Return the process IDs of the running gunicorn workers and background workers."""
         started = {name: self.processes[name] for name in self.nodes if self.processes[name].poll() is None}
         return {
             pid
@@ -155,10 +157,10 @@ class Topology:
         }
 
     def kill(self, name: str) -> None:
-        """End a process at once, with all that it started: as if its machine had lost its power."""
+        """Kill a process and its children at once, to simulate a power failure."""
         process = self.processes.pop(name)
         os.killpg(process.pid, signal.SIGSTOP)
-        # PostgreSQL's processes leave the group; left alive, they would say goodbye to their clients.
+        # PostgreSQL's children leave the process group, and would close their connections cleanly.
         for child in children(process.pid):
             with suppress(ProcessLookupError):
                 os.kill(child, signal.SIGKILL)
@@ -166,61 +168,61 @@ class Topology:
         process.wait()
 
     def promote(self) -> None:
-        """Make the standby the database that is written to."""
+        """Promote the standby to primary."""
         self._postgres("pg_ctl", "promote", "-D", str(self.folder / "standby"), "-w")
 
     def start(self, name: str) -> None:
-        """Start a node (again); it answers, or works, a little later."""
+        """Start or restart a node, without waiting until it is ready."""
         unit = _script(f"rensho-{name.rstrip('0123456789')}@.service")
         line = next(line for line in unit.splitlines() if line.startswith("ExecStart="))
         address = f"{self.at(name)}:{self.ports[name]}"
-        _python, *words = line.removeprefix("ExecStart=").replace("127.0.0.1:%i", address).split()
-        self._run(name, [sys.executable, *words], cwd=ROOT, env=self.environment(name))
+        _python, *args = line.removeprefix("ExecStart=").replace("127.0.0.1:%i", address).split()
+        self._run(name, [sys.executable, *args], cwd=ROOT, env=self.environment(name))
 
     def environment(self, name: str) -> dict[str, str]:
-        """The settings of a node."""
-        own = {key: value for key, value in os.environ.items() if not key.startswith("RENSHO_")}
-        own |= {
+        """Return the environment variables of a node."""
+        env = {key: value for key, value in os.environ.items() if not key.startswith("RENSHO_")}
+        env |= {
             "RENSHO_DATA": str(self.folder / (name if self.apart else "data")),
             "RENSHO_SECRET_KEY": "the same for all nodes of this topology",
             "RENSHO_BASE_URL": self.url,
             "RENSHO_TRUSTED_PROXIES": "1",
         }
         if self.database != "sqlite":
-            # Both are named: the portal goes to the one that can be written to, whichever that is.
-            hosts = "&".join(f"host={self.at(one)}:{self.ports[one]}" for one in ("primary", "standby"))
+            # List both hosts: the portal connects to whichever is writable.
+            hosts = "&".join(f"host={self.at(host)}:{self.ports[host]}" for host in ("primary", "standby"))
             choice = "target_session_attrs=read-write&connect_timeout=3"
-            own["DATABASE_URL"] = f"postgresql://rensho:{DATABASE_PASSWORD}@/rensho?{hosts}&{choice}"
+            env["DATABASE_URL"] = f"postgresql://rensho:{DATABASE_PASSWORD}@/rensho?{hosts}&{choice}"
         if self.apart:
-            own["RENSHO_FILES"] = f"http://{self.at('bucket')}:{self.ports['bucket']}/rensho"
-            own["RENSHO_FILES_KEY"], own["RENSHO_FILES_SECRET"] = BUCKET_KEY, BUCKET_SECRET
-        return own | dict(self.settings)
+            env["RENSHO_FILES"] = f"http://{self.at('bucket')}:{self.ports['bucket']}/rensho"
+            env["RENSHO_FILES_KEY"], env["RENSHO_FILES_SECRET"] = BUCKET_KEY, BUCKET_SECRET
+        return env | dict(self.settings)
 
     def portal(self, *words: str, check: bool = True) -> str:
-        """What ``portal`` *words* prints on the first node.
+        """Run a ``portal`` command on the first node and return its output.
 
-        Raises `subprocess.CalledProcessError` where it fails, if that is to be a *check*.
+        Raises `subprocess.CalledProcessError` if it fails and *check* is true.
         """
         command = [sys.executable, "-m", "flask", "--app", "wsgi", "portal", *words]
-        run = subprocess.run(  # noqa: S603 - our own command
+        run = subprocess.run(  # noqa: S603 - fixed command
             command, cwd=ROOT, env=self.environment(self.nodes[0]), check=check, stdout=subprocess.PIPE
         )
         return run.stdout.decode()
 
-    # --- its parts ------------------------------------------------------------------------------
+    # --- Processes ---
 
     def _run(
         self, name: str, command: Sequence[str], *, env: Mapping[str, str], cwd: Path, user: str | None = None
     ) -> None:
-        before = self.within(name)
+        prefix = self.within(name)
         with (self.folder / f"{name}.log").open("ab") as log:
-            self.processes[name] = subprocess.Popen(  # noqa: S603 - our own command
-                [*before, *command],
+            self.processes[name] = subprocess.Popen(  # noqa: S603 - fixed command
+                [*prefix, *command],
                 env=env,
                 cwd=cwd,
                 stdout=log,
                 stderr=log,
-                user=None if before else user,
+                user=None if prefix else user,
                 start_new_session=True,
             )
 
@@ -241,12 +243,12 @@ class Topology:
 
     @property
     def owner(self) -> str | None:
-        """Whose the databases' processes are, if not this user's."""
-        return "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root
+        """The user that runs PostgreSQL, or None for the current user."""
+        return "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root.
 
     @property
     def _database_environment(self) -> dict[str, str]:
-        """What PostgreSQL's image gives to our scripts."""
+        """The environment that the PostgreSQL container image provides to our scripts."""
         return {
             "PATH": f"{Path(program('postgres')).parent}:{os.environ['PATH']}",
             "LC_ALL": "C.UTF-8",
@@ -256,7 +258,7 @@ class Topology:
         }
 
     def _postgres(self, name: str, *words: str, given: str | None = None, **more: str) -> None:
-        subprocess.run(  # noqa: S603 - our own command
+        subprocess.run(  # noqa: S603 - fixed command
             [program(name), *words],
             check=True,
             user=self.owner,
@@ -268,15 +270,15 @@ class Topology:
 
     def _sql(self, statement: str) -> str:
         command = [program("psql"), "-U", "postgres", "-AtXc", statement, "postgres"]
-        found = subprocess.run(command, check=True, stdout=subprocess.PIPE, env=self._database_environment)  # noqa: S603 - our own command
-        return found.stdout.decode().strip()
+        result = subprocess.run(command, check=True, stdout=subprocess.PIPE, env=self._database_environment)  # noqa: S603 - fixed command
+        return result.stdout.decode().strip()
 
     def _options(self, name: str) -> list[str]:
         return ["-p", str(self.ports[name]), "-c", f"listen_addresses={self.at(name)}", "-k", ""]
 
     def _await_database(self, name: str) -> None:
         probe = [program("pg_isready"), "-q", "-h", self.at(name), "-p", str(self.ports[name])]
-        wait(name, lambda: subprocess.run(probe, check=False).returncode == 0)  # noqa: S603 - our own command
+        wait(name, lambda: subprocess.run(probe, check=False).returncode == 0)  # noqa: S603 - fixed command
 
     def _start_databases(self) -> None:
         names = ("primary", "standby") if self.database == "pair" else ("primary",)
@@ -287,22 +289,22 @@ class Topology:
                 shutil.chown(folder, self.owner)
         password = self.folder / "password"
         password.write_text(DATABASE_PASSWORD)
-        words = ["-U", "postgres", "-A", "scram-sha-256", f"--pwfile={password}", "-E", "UTF8"]
-        self._postgres("initdb", "-D", str(folders["primary"]), *words)
+        args = ["-U", "postgres", "-A", "scram-sha-256", f"--pwfile={password}", "-E", "UTF8"]
+        self._postgres("initdb", "-D", str(folders["primary"]), *args)
         with (folders["primary"] / "pg_hba.conf").open("a") as rules:
-            rules.write("host all all samenet scram-sha-256\n")  # the image lets everybody ask
+            rules.write("host all all samenet scram-sha-256\n")  # The image accepts any host.
         command = [program("postgres"), "-D", str(folders["primary"]), *self._options("primary")]
         self._run("primary", command, env=self._database_environment, cwd=self.folder, user=self.owner)
         self._await_database("primary")
         self._postgres("sh", given=_script("primary.sh"), PGDATA=str(folders["primary"]))
-        self._sql("SELECT pg_reload_conf()")  # the image starts it anew here
+        self._sql("SELECT pg_reload_conf()")  # The image restarts the server here.
         if self.database == "pair":
             self.start_standby()
 
     def start_standby(self) -> None:
-        """Start the standby (again), and wait until it has all; in an empty folder it copies the primary."""
-        folder, there = self.folder / "standby", (self.at("primary"), str(self.ports["primary"]))
-        command = ["sh", "-c", _script("standby.sh"), "standby", *there]
+        """Start or restart the standby and wait until it is in sync. An empty one copies the primary."""
+        folder, primary = self.folder / "standby", (self.at("primary"), str(self.ports["primary"]))
+        command = ["sh", "-c", _script("standby.sh"), "standby", *primary]
         env = self._database_environment | {"PGDATA": str(folder)}
         self._run("standby", [*command, *self._options("standby")], env=env, cwd=self.folder, user=self.owner)
         self._await_database("standby")
@@ -316,7 +318,7 @@ class Topology:
 
     def _start_proxy(self) -> None:
         certificate, key = self.folder / "tls.pem", self.folder / "tls.key"
-        subprocess.run(  # noqa: S603 - our own command
+        subprocess.run(  # noqa: S603 - fixed command
             [
                 program("openssl"),
                 "req",
@@ -357,7 +359,7 @@ class Topology:
             text = text.replace(old, new)
         settings = self.folder / "nginx.conf"
         settings.write_text(text, "utf-8")
-        places = f"daemon off; pid {self.folder}/nginx.pid; error_log stderr;"
+        directives = f"daemon off; pid {self.folder}/nginx.pid; error_log stderr;"
         command = [
             program("nginx"),
             "-e",
@@ -367,12 +369,12 @@ class Topology:
             "-c",
             str(settings),
             "-g",
-            places,
+            directives,
         ]
         self._run("proxy", command, env=dict(os.environ), cwd=self.folder)
 
     def _start_caddy(self, certificate: Path, key: Path) -> None:
-        """Caddy with the Caddyfile; only the certificate is ours, and nothing listens beyond this machine."""
+        """Start Caddy with the Caddyfile, changed only to use our certificate and to listen on loopback."""
         text = _script("Caddyfile")
         for line, more in {
             "\tadmin off\n": "\tauto_https disable_redirects\n",
@@ -394,7 +396,7 @@ class Topology:
     def _stop(self) -> None:
         for name in reversed(list(self.processes)):
             process = self.processes[name]
-            if name in {"primary", "standby"}:  # at once, but giving back the memory that it shares
+            if name in {"primary", "standby"}:  # Immediate shutdown, which frees shared memory.
                 process.send_signal(signal.SIGQUIT)
                 with suppress(subprocess.TimeoutExpired):
                     process.wait(10)
@@ -403,14 +405,16 @@ class Topology:
 
 
 def main() -> int:
-    """Run it until Ctrl-C, and say how to get in."""
+    """Run the topology until Ctrl-C, and print how to sign in."""
     if len(sys.argv) not in {2, 3} or not {*sys.argv[2:]} <= {"nginx", "caddy"}:
         sys.stderr.write("usage: python deploy/loopback.py FOLDER [nginx|caddy]\n")
         return 2
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
-    with Topology(Path(sys.argv[1]).resolve(), proxy=(*sys.argv, "nginx")[2]) as it:
-        sys.stdout.write(it.portal("init", "--admin", "admin@association.example"))
-        sys.stdout.write(f"Rensho is at {it.url} (certificate: {it.folder / 'tls.pem'}; stop with Ctrl-C)\n")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
+    with Topology(Path(sys.argv[1]).resolve(), proxy=(*sys.argv, "nginx")[2]) as topology:
+        sys.stdout.write(topology.portal("init", "--admin", "admin@association.example"))
+        sys.stdout.write(
+            f"Rensho is at {topology.url} (certificate: {topology.folder / 'tls.pem'}; stop with Ctrl-C)\n"
+        )
         sys.stdout.flush()
         try:
             signal.pause()

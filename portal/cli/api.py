@@ -1,6 +1,6 @@
-"""``rensho api …``: each operation of the API as a command, asked over HTTP (docs/api-client.md).
+"""``rensho api``: a command-line client with one command per REST operation (docs/api-client.md).
 
-Needs no installation where it runs. Also available as ``python -m portal.cli.api``.
+It works over HTTP and needs no local installation. Also available as ``python -m portal.cli.api``.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
     from portal.api.rest.operations import Operation
     from portal.api.rest.schemas import RequestModel
 
-# One item is one line, and nothing that a member typed steers a terminal.
+# Escape control characters, so that each item is one line and members' text cannot control the terminal.
 _ESCAPES: Final = {code: repr(chr(code))[1:-1] for code in (*range(0x20), *range(0x7F, 0xA0), ord("\\"))}
 _FIELDS: Final = "FIELDS are name=text, name:=JSON or name=@file; a.b=… is a field within a field. Names: "
 
 
 class _Commands(click.Group):
-    """Made when they are asked for: a start of the portal does not pay for them."""
+    """A command group that builds its commands lazily, so that they do not slow down startup."""
 
     def list_commands(self, _ctx: click.Context) -> list[str]:
         from portal.api.v1 import OPERATIONS
@@ -76,27 +76,27 @@ def _parameters(operation: Operation) -> Iterator[click.Parameter]:
     if operation.writes:
         yield click.Option(["--key"], help="an Idempotency-Key: run again with it, nothing is done twice")
     if operation.answer:
-        kinds = click.Choice(["table", "tsv", "json", *tabular.TYPES])
-        yield click.Option(["--format"], type=kinds, help="default: table on a terminal, else tsv")
+        formats = click.Choice(["table", "tsv", "json", *tabular.TYPES])
+        yield click.Option(["--format"], type=formats, help="default: table on a terminal, else tsv")
         yield click.Option(["--columns", "-c"], help="these only, with commas between them")
         yield click.Option(["--no-header", "-H"], is_flag=True, help="tsv without the line of headings")
 
 
-def _run(operation: Operation, **given: Any) -> None:
+def _run(operation: Operation, **options: Any) -> None:
     from portal.api.client import Client, Declined
 
-    path = operation.path.format(**{name: quote(given[name], safe="") for name in operation.parts})
+    path = operation.path.format(**{name: quote(options[name], safe="") for name in operation.parts})
     try:
-        chosen = _chosen(operation, given.get("columns"))  # before anything is done
+        columns = _chosen(operation, options.get("columns"))  # Validate before sending any request.
         url = os.environ.get("PORTAL_URL", "http://localhost:8000")
         secret, client_id = (
             os.environ.get(name, "").strip() for name in ("PORTAL_TOKEN", "PORTAL_CLIENT_ID")
         )
-        found = _ask(Client(url, secret, client_id, get_terminal_language()), operation, path, given)
+        result = _ask(Client(url, secret, client_id, get_terminal_language()), operation, path, options)
         if operation.answer:
-            _show(operation, found, chosen, given)
+            _show(operation, result, columns, options)
         else:
-            click.echo(found, nl=False)
+            click.echo(result, nl=False)
     except Declined as error:
         click.echo(str(error), err=True)
         sys.exit(1)
@@ -104,47 +104,50 @@ def _run(operation: Operation, **given: Any) -> None:
         exit_with_error(error)
 
 
-def _ask(client: Client, operation: Operation, path: str, given: Mapping[str, Any]) -> Any:
-    """All items of a list, one thing, or bytes. An edit reads first, and changes the given fields of that."""
+def _ask(client: Client, operation: Operation, path: str, options: Mapping[str, Any]) -> Any:
+    """Call the operation and return all items of a list, a single object, or bytes.
+
+    An update first fetches the resource, then changes only the given fields.
+    """
     if operation.paging:
-        return list(client.items(path, given["cursor"]))
-    headers = {"Idempotency-Key": given["key"] or new_id()} if operation.writes else {}
+        return list(client.items(path, options["cursor"]))
+    headers = {"Idempotency-Key": options["key"] or new_id()} if operation.writes else {}
     body: dict[str, Any] = {}
     if operation.body:
         if operation.edits:
-            present = client.ask("GET", path)
-            headers["If-Match"] = present.etag
+            current = client.ask("GET", path)
+            headers["If-Match"] = current.etag
             body = {
-                name: value for name, value in present.json().items() if name in operation.body.model_fields
+                name: value for name, value in current.json().items() if name in operation.body.model_fields
             }
-        for field in given["fields"]:
+        for field in options["fields"]:
             _put(body, operation.body, field)
-    answer = client.ask(operation.method, path, body if operation.body else None, headers)
-    return answer.json() if operation.answer else answer.body
+    response = client.ask(operation.method, path, body if operation.body else None, headers)
+    return response.json() if operation.answer else response.body
 
 
-def _put(body: dict[str, Any], shape: type[RequestModel], field: str) -> None:
+def _put(body: dict[str, Any], schema: type[RequestModel], field: str) -> None:
     try:
         name, text = field.split("=", 1)
         *outer, last = name.removesuffix(":").split(".")
         for part in outer:
             body = body.setdefault(part, {})
-        body[last] = _value(shape, name, text)
+        body[last] = _value(schema, name, text)
     except (ValueError, TypeError, AttributeError, OSError) as error:
-        said = msg(
+        message = msg(
             "“%(field)s” cannot be read. Write name=text, name:=JSON, or name=@file of a file that is there.",
             field=field,
         )
-        raise PortalError(said) from error
+        raise PortalError(message) from error
 
 
-def _value(shape: type[RequestModel], name: str, text: str) -> Any:
+def _value(schema: type[RequestModel], name: str, text: str) -> Any:
     from portal.api.rest.schemas import Upload
 
     if text.startswith("@"):
         file = Path(text[1:])
-        kind = shape.model_fields[name].annotation if name in shape.model_fields else None
-        if Upload in (kind, *get_args(kind)):
+        annotation = schema.model_fields[name].annotation if name in schema.model_fields else None
+        if Upload in (annotation, *get_args(annotation)):
             return {"name": file.name, "content": base64.b64encode(file.read_bytes()).decode()}
         text = file.read_text("utf-8-sig")
     return json.loads(text) if name.endswith(":") else text
@@ -155,30 +158,30 @@ def _chosen(operation: Operation, columns: str | None) -> Sequence[str]:
 
     if not columns:
         return ()
-    known = list(tabular.columns(operation.item, ()))
-    if not set(columns.split(",")) <= {*known, *operation.item.model_fields}:
-        raise PortalError(msg("Choose among these columns: %(columns)s", columns=",".join(known)))
+    available = list(tabular.columns(operation.item, ()))
+    if not set(columns.split(",")) <= {*available, *operation.item.model_fields}:
+        raise PortalError(msg("Choose among these columns: %(columns)s", columns=",".join(available)))
     return columns.split(",")
 
 
-def _show(operation: Operation, found: Any, chosen: Sequence[str], given: Mapping[str, Any]) -> None:
+def _show(operation: Operation, result: Any, columns: Sequence[str], options: Mapping[str, Any]) -> None:
     from portal.api.rest import tabular
 
-    kind = given["format"] or ("table" if sys.stdout.isatty() else "tsv")
-    if kind == "json":
-        click.echo(json.dumps(found, ensure_ascii=False, indent=2))
+    output_format = options["format"] or ("table" if sys.stdout.isatty() else "tsv")
+    if output_format == "json":
+        click.echo(json.dumps(result, ensure_ascii=False, indent=2))
         return
-    items = found if operation.paging else [found]
-    headings = list(chosen or tabular.columns(operation.item, items))
+    items = result if operation.paging else [result]
+    headings = list(columns or tabular.columns(operation.item, items))
     cells = tabular.rows(headings, items)
-    if kind in tabular.TYPES:
-        click.echo(tabular.file(kind, operation.name, headings, cells), nl=False)
+    if output_format in tabular.TYPES:
+        click.echo(tabular.file(output_format, operation.name, headings, cells), nl=False)
         return
     lines = [[cell.translate(_ESCAPES) for cell in row] for row in (headings, *cells)]
-    if kind == "table":
+    if output_format == "table":
         _aligned(lines if operation.paging else list(zip(*lines, strict=True)))
     else:
-        click.echo("".join("\t".join(row) + "\n" for row in lines[given["no_header"] :]), nl=False)
+        click.echo("".join("\t".join(row) + "\n" for row in lines[options["no_header"] :]), nl=False)
 
 
 def _aligned(lines: Sequence[Sequence[str]]) -> None:

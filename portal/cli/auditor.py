@@ -1,4 +1,4 @@
-"""``rensho auditor-role``: a way into PostgreSQL for an auditor, who reads the evidence and nothing else."""
+"""``rensho auditor-role``: a read-only PostgreSQL role that is limited to the evidence tables."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ EVIDENCE: Final = (
     *("letter_issue", "letter_edition", "letter_archival_copy", "letter_number"),
     *("letter_notice", "delivery", "response", "stage_move", "negotiation_mandate", "negotiation_opinion"),
 )
-"""Tables that are seen whole. A new table is not seen before it is named here."""
+"""Tables whose columns are all readable. A new table stays hidden until it is listed here."""
 
 IN_PART: Final = {
     "person": ("id", "name", "created_at", "disabled_at"),
@@ -33,13 +33,13 @@ IN_PART: Final = {
         *("state", "verified_by", "verified_at", "verified_name", "closed_by", "closed_at", "reason"),
     ),
 }
-"""Who the people and companies in the evidence are: by columns, none with an address or a secret."""
+"""Readable columns that identify the people and companies in the evidence. No addresses or secrets."""
 
 
 def role_sql(role: str) -> Iterator[str]:
-    """The statements that make *role*, or give it anew what this version's tables hold. May be repeated.
+    """Yield idempotent SQL that creates *role* or updates its privileges for the current schema.
 
-    The rights are by column, so that one which is added later is not seen before somebody runs this again.
+    Privileges are granted per column, so a column added later stays hidden until this is run again.
     """
     yield (
         f"DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = '{role}') "
@@ -50,9 +50,9 @@ def role_sql(role: str) -> Iterator[str]:
     yield f"ALTER ROLE {role} SET idle_in_transaction_session_timeout = '1min'"
     yield f"REVOKE ALL ON ALL TABLES IN SCHEMA public FROM {role}"
     yield f"GRANT USAGE ON SCHEMA public TO {role}"
-    whole = {name: tuple(Base.metadata.tables[name].columns.keys()) for name in EVIDENCE}
-    for table, columns in {**whole, **IN_PART}.items():
-        # what an earlier version gave by column, REVOKE ALL has taken too (PostgreSQL, "REVOKE", Notes)
+    all_columns = {name: tuple(Base.metadata.tables[name].columns.keys()) for name in EVIDENCE}
+    for table, columns in {**all_columns, **IN_PART}.items():
+        # REVOKE ALL has also revoked earlier column privileges (PostgreSQL manual, "REVOKE", Notes).
         yield f"GRANT SELECT ({', '.join(columns)}) ON {table} TO {role}"
 
 

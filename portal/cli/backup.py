@@ -40,7 +40,7 @@ def backup(file: Path, keys: Path | None) -> None:
 
     require_database()
     try:
-        done = write(
+        result = write(
             file,
             system_actor(datetime.now(UTC)),
             house=current_app.extensions["rensho-house"],
@@ -55,15 +55,15 @@ def backup(file: Path, keys: Path | None) -> None:
         msg(
             "%(file)s holds %(entries)s entries of the log, %(rows)s rows and %(files)s files.",
             file=file,
-            entries=done.entries,
-            rows=done.rows,
-            files=done.files,
+            entries=result.entries,
+            rows=result.rows,
+            files=result.files,
         )
     )
     if keys is None:
         print_message(msg("The keys are not in it: keep a copy of the folder keys in a safe place."))
-    _tell_missing(done.missing)
-    sys.exit(1 if done.missing else 0)
+    _tell_missing(result.missing)
+    sys.exit(1 if result.missing else 0)
 
 
 @group.command("restore")
@@ -91,7 +91,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     require_readable(file, checkpoint)
     newest = checkpoint.read_text(encoding="utf-8") if checkpoint else None
     try:
-        done = put_back(
+        result = put_back(
             file,
             system_actor(datetime.now(UTC)),
             house=current_app.extensions["rensho-house"],
@@ -112,10 +112,10 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
         msg(
             "Everything is as it was on %(at)s: %(letters)s letters and %(files)s files. The log has "
             "%(entries)s entries, as it had then.",
-            at=f"{done.made_at:%Y-%m-%d %H:%M} UTC",
-            letters=done.letters,
-            files=done.files,
-            entries=done.entries,
+            at=f"{result.made_at:%Y-%m-%d %H:%M} UTC",
+            letters=result.letters,
+            files=result.files,
+            entries=result.entries,
         )
     )
     if newest is None:
@@ -125,7 +125,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
                 "it with the newest checkpoint that anybody has (--checkpoint) before you start it."
             )
         )
-    if not done.may_sweep:
+    if not result.may_sweep:
         print_message(
             msg(
                 "There were files already, maybe of another portal that is running, so this one clears none "
@@ -135,7 +135,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     print_message(
         msg("You can start the portal now. Mail that had not gone out yet when the backup was made is sent.")
     )
-    _tell_missing(done.missing)
+    _tell_missing(result.missing)
 
 
 def _passphrase(path: Path | None) -> str | None:

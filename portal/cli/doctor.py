@@ -63,7 +63,7 @@ def _run_checks(act: Actor) -> Iterator[tuple[bool, LazyMessage]]:
 
 
 def _find_warnings(act: Actor) -> Iterator[LazyMessage]:
-    """Yield what the operator should know, but that does not change the exit status."""
+    """Yield warnings for the operator. They do not change the exit status."""
     from portal.rehearsal.demo import check_demo_accounts
 
     if warning := check_demo_accounts(act):

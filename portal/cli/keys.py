@@ -1,6 +1,6 @@
-"""``rensho secret`` and ``rensho log-key``: keys are changed while people work, old and new side by side.
+"""``rensho secret`` and ``rensho log-key``: key rotation, during which the old and new keys both work.
 
-And ``rensho attest``, which shows whether the log's witnesses know its key.
+Also ``rensho attest``, which shows whether the log's witnesses know its key.
 """
 
 from __future__ import annotations
@@ -27,29 +27,29 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.db import Base
 
 KEPT: Final = {"totp": "totp", "oidc_provider": "oidc", "webhook_endpoint": "webhooks", "message": "outbox"}
-"""Tables whose column ``secret`` is encrypted, and for which purpose (`portal.core.encryption`)."""
+"""Tables with an encrypted ``secret`` column, and the key purpose of each (`portal.core.encryption`)."""
 
 
 def renew(session: Session, act: Actor, *, secrets: Secrets) -> tuple[int, int]:
-    """Encrypt all that is kept under the secret of today; how many values are, and how many nobody can read.
+    """Re-encrypt all stored secrets with the current key. Safe to repeat.
 
-    May be repeated.
+    Returns the number of values re-encrypted and the number that could not be decrypted.
     """
-    renewed, lost = 0, 0
+    renewed, unreadable = 0, 0
     for name, purpose in KEPT.items():
         table = Base.metadata.tables[name]
         (key,) = table.primary_key.columns
         locked = sa.select(key, table.c.secret).where(table.c.secret.is_not(None)).with_for_update()
         for identifier, secret in session.execute(locked).all():
             try:
-                anew = box(secrets, purpose).rotate(secret)
+                rotated = box(secrets, purpose).rotate(secret)
             except InvalidToken:
-                lost += 1
+                unreadable += 1
                 continue
-            session.execute(sa.update(table).where(key == identifier).values(secret=anew))
+            session.execute(sa.update(table).where(key == identifier).values(secret=rotated))
             renewed += 1
     log.append(session, act, "audit:secret:renewed", "installation", {"values": renewed})
-    return renewed, lost
+    return renewed, unreadable
 
 
 @group.group("secret")
@@ -59,12 +59,12 @@ def secret_() -> None:
 
 @secret_.command("change")
 def change_secret() -> None:
-    """Make a new secret in the folder of the keys, while the portal is stopped; the old one is good too.
+    """Generate a new secret in the keys folder.
 
-    It is until its file is removed.
+    Stop the portal first. The old secret stays valid until its file is removed.
     """
     folder = get_settings().keys_dir
-    now, before = folder / "secret", folder / SECRET_BEFORE
+    current_path, previous_path = folder / "secret", folder / SECRET_BEFORE
     if "RENSHO_SECRET_KEY" in os.environ:
         print_error(
             msg(
@@ -73,30 +73,37 @@ def change_secret() -> None:
             )
         )
         sys.exit(2)
-    if before.exists():
-        print_error(msg("The secret before this one is still good too. Remove %(file)s first.", file=before))
+    if previous_path.exists():
+        print_error(
+            msg("The secret before this one is still good too. Remove %(file)s first.", file=previous_path)
+        )
         sys.exit(1)
-    keys.write_whole(before, now.read_bytes(), 0o600, replace=True)
-    keys.write_whole(now, os.urandom(32).hex().encode(), 0o600, replace=True)
+    keys.write_whole(previous_path, current_path.read_bytes(), 0o600, replace=True)
+    keys.write_whole(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)
     print_message(msg("There is a new secret. Start the portal, then run: rensho secret renew"))
 
 
 @secret_.command("renew")
 def renew_secret() -> None:
-    """Encrypt second factors, client secrets and the like anew, so that the old secret may go."""
+    """Re-encrypt stored values with the new secret.
+
+    These include second factors and client secrets. Run this before you remove the old secret.
+    """
     require_database()
-    done, lost = db.run(renew, system_actor(datetime.now(UTC)), secrets=get_settings().secrets)
+    renewed, unreadable = db.run(renew, system_actor(datetime.now(UTC)), secrets=get_settings().secrets)
     print_message(
         msg_plural(
-            "%(n)s value is under the secret of today.", "%(n)s values are under the secret of today.", done
+            "%(n)s value is under the secret of today.",
+            "%(n)s values are under the secret of today.",
+            renewed,
         )
     )
-    if lost:
+    if unreadable:
         print_error(
             msg_plural(
                 "%(n)s value is under a secret that is not known here, and was left alone.",
                 "%(n)s values are under a secret that is not known here, and were left alone.",
-                lost,
+                unreadable,
             )
         )
         sys.exit(1)
@@ -112,17 +119,22 @@ def log_key() -> None:
 
 @log_key.command("change")
 def change_log_key() -> None:
-    """Make a new key for the log; the old one signs beside it until its file is removed."""
+    """Generate a new signing key for the log.
+
+    The old key also signs until its file is removed.
+    """
     require_database()
     path: Path = get_settings().keys_dir / "log.seed"
     try:
-        made = keys.change_key(path, current_app.extensions["rensho-log-key"].origin)
+        new_key = keys.change_key(path, current_app.extensions["rensho-log-key"].origin)
     except NoteError as error:
         print_error(error.sentence)
         sys.exit(1)
-    told = {"vkey": made.vkey, "before": made.earlier[-1].vkey}
-    db.run(log.append, system_actor(datetime.now(UTC)), log.KEY_CHANGED, made.verifier.key_id.hex(), told)
-    print_message(msg("The log’s key is now %(key)s. Start all processes anew.", key=made.vkey))
+    details = {"vkey": new_key.vkey, "before": new_key.earlier[-1].vkey}
+    db.run(
+        log.append, system_actor(datetime.now(UTC)), log.KEY_CHANGED, new_key.verifier.key_id.hex(), details
+    )
+    print_message(msg("The log’s key is now %(key)s. Start all processes anew.", key=new_key.vkey))
     print_message(msg("The old one signs too until you remove %(file)s.", file=path.with_name(keys.BEFORE)))
 
 
@@ -133,14 +145,18 @@ def attest() -> None:
     Contacts the configured witnesses and timestamp authorities.
     """
     require_database()
-    house, act = current_app.extensions["rensho-house"], system_actor(datetime.now(UTC))
-    if not house.attesters:
+    installation, act = current_app.extensions["rensho-house"], system_actor(datetime.now(UTC))
+    if not installation.attesters:
         print_error(msg("Nobody is set to attest the log. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS."))
         sys.exit(2)
-    db.run(log.sign_checkpoint, act, key=house.log_key)
-    failed = [(name, why) for name, why in attestation.attest(act, house.attesters, at_once=True) if why]
-    for one in db.read(attestation.latest, act):
-        print_message(msg("Entries attested by %(name)s: %(size)s", name=one.name, size=one.size))
-    for name, why in failed:
-        print_error(msg("%(name)s has not attested the log. %(reason)s", name=name, reason=why))
+    db.run(log.sign_checkpoint, act, key=installation.log_key)
+    failed = [
+        (name, reason)
+        for name, reason in attestation.attest(act, installation.attesters, at_once=True)
+        if reason
+    ]
+    for latest in db.read(attestation.latest, act):
+        print_message(msg("Entries attested by %(name)s: %(size)s", name=latest.name, size=latest.size))
+    for name, reason in failed:
+        print_error(msg("%(name)s has not attested the log. %(reason)s", name=name, reason=reason))
     sys.exit(1 if failed else 0)

@@ -63,7 +63,7 @@ def worker(once: bool, again: bool, drop: bool) -> None:
     first, *others = _workers(stop)
     for thread in others:
         thread.start()
-    first.run()  # in the main thread, which gets the signals
+    first.run()  # Runs in the main thread, which receives the signals.
     for thread in others:
         thread.join()
 
@@ -99,13 +99,13 @@ def up(workers: int) -> None:
     try:
         _wait_for(port, web)
         for thread in threads:
-            thread.start()  # not before: without the web, nothing is sent, sealed or signed either
-        at = msg("Rensho is at %(address)s (stop with Ctrl-C)", address=settings.base_url)
-        click.echo("\n  ".join(("", at.render(get_terminal_language()), "", *lines)))
+            thread.start()  # Only now: if the web server fails, nothing is sent, sealed or signed.
+        banner = msg("Rensho is at %(address)s (stop with Ctrl-C)", address=settings.base_url)
+        click.echo("\n  ".join(("", banner.render(get_terminal_language()), "", *lines)))
         web.join()
         sys.exit(web.exitcode)
     except KeyboardInterrupt:
-        with suppress(OSError):  # the terminal may be gone
+        with suppress(OSError):  # The terminal may have been closed.
             click.echo()
             print_message(msg("Stopping …"))
     finally:
@@ -117,16 +117,16 @@ def up(workers: int) -> None:
 
 
 def _warn_of_the_seal() -> None:
-    """Say at the start that no letter can be sealed, or soon none: everything else goes on."""
+    """Warn at startup if letters cannot be sealed, or soon will not be. Startup continues."""
     from portal.letters.verification import service as verification
 
-    for good, sentence in verification.seal_health(load_installation(), datetime.now(UTC)):
-        if not good:
-            print_error(sentence)
+    for is_ok, message in verification.seal_health(load_installation(), datetime.now(UTC)):
+        if not is_ok:
+            print_error(message)
 
 
 def _workers(stop: threading.Event) -> list[threading.Thread]:
-    """Threads, not begun yet, that do the work of this installation until *stop* is set."""
+    """Return unstarted threads that run the background workers until *stop* is set."""
     return [
         threading.Thread(target=worker.run_forever, args=(stop,), name=f"worker {number}", daemon=True)
         for number, worker in enumerate(current_app.extensions["rensho-workers"](), start=1)
@@ -134,13 +134,13 @@ def _workers(stop: threading.Event) -> list[threading.Thread]:
 
 
 def _stop_like_ctrl_c() -> None:
-    """A service manager's SIGTERM and a terminal that is closed stop like Ctrl-C; ``nohup`` is heeded."""
+    """Handle SIGTERM and a closed terminal (SIGHUP) like Ctrl-C. Under ``nohup``, SIGHUP stays ignored."""
     numbers = [signal.SIGINT, signal.SIGTERM]
     if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
         numbers.append(signal.SIGHUP)
 
     def interrupt(_number: int, _frame: object) -> None:
-        for number in numbers:  # a second one, in the middle of stopping, would leave the web server behind
+        for number in numbers:  # A second signal during shutdown would orphan the web server.
             signal.signal(number, signal.SIG_IGN)
         raise KeyboardInterrupt
 
@@ -149,17 +149,19 @@ def _stop_like_ctrl_c() -> None:
 
 
 def _end(web: BaseProcess) -> None:
-    """Let requests finish, but not for ever."""
+    """Stop the web server gracefully, and kill it after 15 seconds."""
     web.terminate()
-    until = time.monotonic() + 15
-    while web.is_alive() and time.monotonic() < until:  # join's own time-out does not survive an exec
+    deadline = time.monotonic() + 15
+    while (
+        web.is_alive() and time.monotonic() < deadline
+    ):  # The timeout of join() does not work after an exec.
         time.sleep(0.02)
     if web.is_alive() and web.pid is not None:
-        os.killpg(web.pid, signal.SIGKILL)  # it is the leader of a session of its own
+        os.killpg(web.pid, signal.SIGKILL)  # The process is a session leader.
 
 
 def _require_free(port: int) -> None:
-    """Leave with a sentence if somebody listens at *port* already: its answers would pass for ours."""
+    """Exit if *port* is in use: the other server's responses would be mistaken for ours."""
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -178,43 +180,43 @@ def _require_free(port: int) -> None:
 
 
 def _start_web(settings: Settings, port: int, workers: int) -> BaseProcess:
-    """Gunicorn on both loopback addresses: browsers take either for ``localhost``."""
+    """Start gunicorn on the IPv4 and IPv6 loopback addresses; browsers use either for ``localhost``."""
     from portal import db
 
-    words = [
+    args = [
         *("--chdir", str(ROOT), "--log-level", "warning"),
         *("--workers", str(workers), "--worker-class", "gthread", "--threads", "4", "--no-control-socket"),
-        # Browsers do not repeat a form that meets a connection closed just then; the default is 2 s.
+        # Browsers do not resend a form if the connection closes at that moment. The default is 2 s.
         *("--keep-alive", "75"),
-        *("--graceful-timeout", "5"),  # a connection that is kept would hold up the stop otherwise
+        *("--graceful-timeout", "5"),  # Keep-alive connections would otherwise delay shutdown.
         *("--bind", f"127.0.0.1:{port}"),
         *(("--bind", f"[::1]:{port}") if _has_ipv6(port) else ()),
         "portal.wsgi:app",
     ]
-    db.current().dispose()  # no connection may be in two processes
-    web = multiprocessing.get_context("fork").Process(target=Context().run, args=(_serve, settings, words))
+    db.current().dispose()  # Database connections must not be shared across a fork.
+    web = multiprocessing.get_context("fork").Process(target=Context().run, args=(_serve, settings, args))
     web.start()
     return web
 
 
-def _serve(settings: Settings, words: list[str]) -> None:
-    """Become gunicorn, with the portal that is loaded already: loading it is most of a start.
+def _serve(settings: Settings, args: list[str]) -> None:
+    """Run gunicorn in this process, reusing the loaded application to save most of the startup time.
 
-    Not so where something is open that does not survive a fork: a token (PKCS#11), the line to a bucket,
-    system libraries of macOS.
+    Exec a new interpreter instead if something is open that is not fork-safe: a PKCS#11 token, a connection
+    to an object store, or macOS system libraries.
     """
     from gunicorn.app.wsgiapp import run
 
-    os.setsid()  # so that Ctrl-C reaches it only through us, after the worker has stopped
+    os.setsid()  # Detach from the terminal: on Ctrl-C, the parent process controls the shutdown.
     os.environ["RENSHO_DATA"] = str(settings.data_dir)
     if sys.platform != "linux" or settings.seal_module or settings.files_at:
-        os.execv(sys.executable, [sys.executable, "-m", "gunicorn", *words])  # noqa: S606 - our own command
-    sys.argv = ["gunicorn", *words]
+        os.execv(sys.executable, [sys.executable, "-m", "gunicorn", *args])  # noqa: S606 - fixed command
+    sys.argv = ["gunicorn", *args]
     run()
 
 
 def _has_ipv6(port: int) -> bool:
-    """Whether the port can be had on the loopback address of IPv6 too; some machines have none."""
+    """Return True if *port* can be bound on the IPv6 loopback address, which some machines lack."""
     try:
         with socket.socket(socket.AF_INET6) as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -225,7 +227,7 @@ def _has_ipv6(port: int) -> bool:
 
 
 def _wait_for(port: int, web: BaseProcess) -> None:
-    """Until the portal answers on this machine, whatever address people use to reach it."""
+    """Wait until the web server responds on the loopback address, whatever its public URL."""
     from urllib.error import URLError
     from urllib.request import urlopen
 

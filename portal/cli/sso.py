@@ -1,4 +1,4 @@
-"""``rensho oidc …``: companies' identity providers from the command line, as on their pages."""
+"""``rensho oidc``: manage single sign-on (OpenID Connect) providers, as the web pages do."""
 
 from __future__ import annotations
 
@@ -36,20 +36,23 @@ def _setup() -> identity.Setup:
 
 @oidc.command("list")
 def list_() -> None:
-    """Every provider: id, state, code of the member, issuer, mail domains."""
+    """List the identity providers.
+
+    The columns are ID, state, member code, issuer and email domains.
+    """
     from portal.identity import service as identity
     from portal.members import service as members
 
     require_database()
 
-    def found(session: Session, act: Actor) -> list[tuple[identity.ProviderView, str]]:
+    def load_providers(session: Session, act: Actor) -> list[tuple[identity.ProviderView, str]]:
         views = identity.all_providers(session, act)
-        slugs = {one.id: one.slug or one.id for one in members.list_members(session, act)}
-        return [(one, slugs.get(one.member_id or "", "-")) for one in views]
+        slugs = {member.id: member.slug or member.id for member in members.list_members(session, act)}
+        return [(provider, slugs.get(provider.member_id or "", "-")) for provider in views]
 
-    for one, slug in db.read(found, _act()):
-        state = "disabled" if one.disabled_at else "enabled"
-        click.echo(f"{one.id}  {state}  {slug}  {one.issuer}  {' '.join(one.domains)}")
+    for provider, slug in db.read(load_providers, _act()):
+        state = "disabled" if provider.disabled_at else "enabled"
+        click.echo(f"{provider.id}  {state}  {slug}  {provider.issuer}  {' '.join(provider.domains)}")
 
 
 @oidc.command("add")
@@ -62,14 +65,17 @@ def list_() -> None:
 @click.option("--no-auth-time", is_flag=True, help="the provider cannot say when somebody signed in")
 @click.option("--secret", prompt="Client secret", hide_input=True, help="asked for if it is not given")
 def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> None:
-    """Let a member's people sign in with their company's accounts."""
+    """Add an identity provider.
+
+    A member's users can then sign in with their company accounts.
+    """
     from portal.identity import service as identity
     from portal.members import service as members
 
     require_database()
     max_age = None if no_auth_time else timedelta(hours=hours)
 
-    def enter(session: Session, act: Actor) -> identity.ProviderView:
+    def add_provider(session: Session, act: Actor) -> identity.ProviderView:
         ids = members.find_by_slug(session, {slug}) if slug else {}
         if slug and slug not in ids:
             raise PortalError(msg("No member has the code “%(code)s”.", code=slug))
@@ -78,7 +84,7 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
         )
 
     try:
-        added = db.run(enter, _act())
+        added = db.run(add_provider, _act())
     except PortalError as error:
         exit_with_error(error)
     click.echo(added.id)
@@ -90,17 +96,20 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
 @oidc.command("test")
 @click.argument("provider_id")
 def test(provider_id: str) -> None:
-    """Ask a provider what it says of itself; the status is 1 if nobody could sign in with it."""
+    """Check a provider's configuration and keys.
+
+    The exit status is 1 if nobody could sign in with the provider.
+    """
     from portal.identity import service as identity
 
     require_database()
     try:
-        asked = identity.ask_provider(_act(), provider_id=provider_id, setup=_setup())
+        result = identity.ask_provider(_act(), provider_id=provider_id, setup=_setup())
     except PortalError as error:
         exit_with_error(error)
-    for problem in asked.problems:
+    for problem in result.problems:
         print_error(problem)
-    if asked.problems:
+    if result.problems:
         sys.exit(1)
     print_message(msg("Everything fits."))
 
@@ -108,7 +117,10 @@ def test(provider_id: str) -> None:
 @oidc.command("disable")
 @click.argument("provider_id")
 def disable(provider_id: str) -> None:
-    """Let nobody in through a provider any more; sessions begun with it end, its people are told."""
+    """Disable an identity provider.
+
+    Sessions that were started with it end, and its users are notified.
+    """
     from portal.identity import service as identity
 
     require_database()

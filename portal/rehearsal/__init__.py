@@ -1,1 +1,1 @@
-"""Whole campaigns at once: the rehearsal of a secretariat, and the demonstration."""
+"""Simulate whole campaigns, for rehearsals and for the demo."""

@@ -1,4 +1,4 @@
-"""The demonstration: an invented association with a campaign that is half-way (example/association.toml)."""
+"""Demo data: a fictional association whose campaign is halfway through (example/association.toml)."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from portal.signoffs.quorum import evaluation
 STAFF_EMAIL: Final = "sakura@alliance.example"
 OFFICER_EMAIL: Final = "makoto@alliance.example"
 SHOWN: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example")
-"""A member user who has signed, and one who has not."""
+"""A member user who has signed off, and one who has not."""
 
 _SIGN_IN_USERS: Final = {
     STAFF_EMAIL: msg("Association staff: runs the campaign and issues the letter"),
@@ -51,7 +51,7 @@ _ROLES: Final = [Role.signatory, Role.manager, Role.contributor]
 _TOOK_PART: Final = frozenset({"joined", "submitted", "signed", "declined"})
 _GAVE_WORKS: Final = frozenset({"submitted", "signed", "declined"})
 _CONSENTS: Final = {"eclair": ("addressee", "addressee"), "kazahaya": ("unnamed", "withheld")}
-"""Naming and listing of those who do not agree to everything public."""
+"""Naming and listing consents of the members that do not make both public."""
 
 
 @dataclass(frozen=True)
@@ -170,25 +170,25 @@ def fill(at: datetime, house: Installation) -> str:
             )
         )
     example = example_association()
-    facts = briefs.read_toml(examples.example("brief.toml", at.date()).encode(), "brief.toml")
+    brief = briefs.read_toml(examples.example("brief.toml", at.date()).encode(), "brief.toml")
     system = system_actor(at - timedelta(days=20), "ja")
     seats = _association(system, house, example)
     staff = scenario.acting(seats["staff"], at - timedelta(days=19))
     rows, people = _members(staff, example)
-    campaign = scenario.set_up_campaign(staff, facts, [row["id"] for row in rows], "gojuon")
-    scenario.add_exhibits(staff, house, campaign.id, facts, example_stills())
+    campaign = scenario.set_up_campaign(staff, brief, [row["id"] for row in rows], "gojuon")
+    scenario.add_exhibits(staff, house, campaign.id, brief, example_stills())
     for number, row in enumerate(rows):
         _join(people.get(row["slug"]), row, campaign.id, at - timedelta(days=15, hours=-7 * number))
     staff = scenario.acting(seats["staff"], at - timedelta(days=8))
     revision = scenario.publish_draft(
-        staff, campaign.id, facts, "最初の版です。ご意見をお寄せください。/ First revision; please comment."
+        staff, campaign.id, brief, "最初の版です。ご意見をお寄せください。/ First revision; please comment."
     )
     _discuss(people, seats["staff"], revision, at)
     round_ = _open(scenario.acting(seats["staff"], at - timedelta(days=6)), revision, at)
-    at_the_vote = scenario.acting(seats["staff"], at - timedelta(days=6))
+    staff_at_vote = scenario.acting(seats["staff"], at - timedelta(days=6))
     db.run(
         campaigns.move_stage,
-        at_the_vote,
+        staff_at_vote,
         campaign_id=campaign.id,
         stage=campaigns.Stage.letter,
         reason="個別の申入れに回答がないため。/ Single requests went unanswered.",
@@ -215,7 +215,7 @@ def _association(
 
 
 def _seat(act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list[Role]) -> members.SeatView:
-    """A person with the demonstration's password, and the seat."""
+    """Create a user with the demo password and an authenticator app, and return their new seat."""
     language = "ja" if any(ord(char) > 0x2FFF for char in row["name"]) else "en"
     person = db.run(
         identity.create_person,
@@ -241,25 +241,25 @@ def _members(
     staff: Actor, example: Mapping[str, Any]
 ) -> tuple[list[dict[str, Any]], dict[str, members.SeatView]]:
     rows, people = [], {}
-    for given in example["member"]:
+    for entry in example["member"]:
         row = members.MemberRow(
-            names=given["names"],
-            reading=given["reading"],
-            category=given["category"],
-            country=given["country"],
-            kind=given.get("kind", "company"),
-            slug=given["slug"],
-            contact_email=given["person"]["email"],
+            names=entry["names"],
+            reading=entry["reading"],
+            category=entry["category"],
+            country=entry["country"],
+            kind=entry.get("kind", "company"),
+            slug=entry["slug"],
+            contact_email=entry["person"]["email"],
         )
         member = db.run(members.create_member, staff, row=row)
-        rows.append({**given, "id": member.id})
-        if given["person"]["name"]:
-            people[given["slug"]] = _seat(staff, member.id, given["person"], _ROLES)
+        rows.append({**entry, "id": member.id})
+        if entry["person"]["name"]:
+            people[entry["slug"]] = _seat(staff, member.id, entry["person"], _ROLES)
     return rows, people
 
 
 def _invite_the_rest(staff: Actor, rows: list[dict[str, Any]]) -> None:
-    """Who has nobody on the portal yet is invited; late enough that no reminder is due when it starts."""
+    """Invite the members that have no user yet, recently enough that no reminder is due at startup."""
     for row in rows:
         if not row["person"]["name"]:
             db.run(
@@ -285,7 +285,7 @@ def _join(seat: members.SeatView | None, row: Mapping[str, Any], campaign_id: st
 
 
 def _list(rows: list[list[Any]]) -> bytes:
-    """A works list as a company would send it."""
+    """Return *rows* as a CSV works list, as a company would upload it."""
     import csv
     import io
 
@@ -302,8 +302,8 @@ def _discuss(
     revision: drafting.RevisionView,
     at: datetime,
 ) -> None:
-    """A member asked something and has its answer; another proposes words that nobody has decided on."""
-    asked = db.run(
+    """Add a member's comment with the staff's reply, and another member's undecided proposal."""
+    comment = db.run(
         comments.comment,
         scenario.acting(people["takahashi"], at - timedelta(days=7)),
         revision_id=revision.id,
@@ -316,25 +316,25 @@ def _discuss(
     db.run(
         comments.answer,
         scenario.acting(staff, at - timedelta(days=7, hours=-3)),
-        comment_id=asked.id,
+        comment_id=comment.id,
         text="証拠一覧に記載します。/ The list of exhibits will say so.",
         audience=Audience.participants,
     )
-    place, was, better = ("finding", "p1"), "説明が困難", "合理的な説明が困難"
+    place, old_text, new_text = ("finding", "p1"), "説明が困難", "合理的な説明が困難"
     source = passages.passage(revision.document, "ja", place).source
     db.run(
         proposals.propose,
         scenario.acting(people["ginga"], at - timedelta(days=1)),
         revision_id=revision.id,
         language="ja",
-        changes=[edits.reworded(place, source, source.replace(was, better))],
+        changes=[edits.reworded(place, source, source.replace(old_text, new_text))],
         reason="断定を避けるため。/ So that it claims no more than we know.",
         audience=Audience.staff,
     )
 
 
 def _open(staff: Actor, revision: drafting.RevisionView, at: datetime) -> signoffs.RoundView:
-    """Two thirds of the roll, among them at least one publisher; eight days from now."""
+    """Open a round that needs two thirds of the roll, including a publisher, and ends in eight days."""
     rule = evaluation.parse_rule(
         {
             "kind": "all",

@@ -1,8 +1,8 @@
-"""``make examples``: for each law of the clause library, the letter that its example brief makes, as a PDF.
+"""``make examples``: render an example letter as a PDF for each jurisdiction of the clause library.
 
-The briefs are in ``portal/rehearsal/example``, the letters in ``docs/examples``. They are drawn from the
-files alone, without a database, and stamped as a rehearsal on every page. Each PDF carries a digest of all
-that is drawn in it, so that a test can tell whether it is still what briefs and clauses make.
+The briefs are in ``portal/rehearsal/example`` and the letters are written to ``docs/examples``. No database
+is used, and every page is stamped as a rehearsal. Each PDF contains a digest of its content, so that a test
+can detect when it no longer matches the briefs and clauses.
 """
 
 from __future__ import annotations
@@ -38,34 +38,37 @@ from portal.signoffs.rounds import coalition
 
 FOLDER: Final = ROOT / "docs" / "examples"
 DAY: Final = date(2026, 11, 20)
-"""The day on which the letters are dated."""
+"""The date of the letters."""
 WELL_KNOWN: Final = Coalition(flagships=(Flagship("髙橋映像株式会社", ("霧の灯台守",)),))
-"""For a brief that names nobody, as that of rehearsals does, whose members are anybody's."""
+"""Flagship member and work for a brief that names none, such as the generic rehearsal brief."""
 SEAL: Final = {"subject": "CN=Example", "self_made": True, "timestamped": False}
 SIGNED_AT: Final = "2026-11-19T06:00:00Z"
 QUORUM: Final = "two thirds"
 UNNAMED: Final = frozenset({"mizuki"})
-"""Who does not agree to be named in the example."""
+"""Members that do not consent to being named."""
 UNANSWERED: Final = 3
-"""Members of the roll that are not among those who signed."""
+"""Number of members on the roll that did not answer."""
 
 
 def brief_of(jurisdiction: str) -> Brief:
-    """The example for one of `EXAMPLES`."""
+    """Load the example brief for a jurisdiction in `EXAMPLES`."""
     name = EXAMPLES[jurisdiction]
     brief = read_toml((EXAMPLE / name).read_bytes(), name)
     return brief if brief.coalition.flagships else replace(brief, coalition=WELL_KNOWN)
 
 
 def make(jurisdiction: str) -> bytes:
-    """The PDF of one example: the addressee edition. Raises `ValidationError` where no letter can be composed."""
-    brief, home = brief_of(jurisdiction), example_association()
-    document = compose(brief, home["association"]["names"], on=DAY).document
-    signing = [one for one in home["member"] if one["works"]]
-    in_order = names.ordered([_member(one) for one in signing], OrderRule.alphabetical)
-    signatories = [_signatory(one) for one in in_order]
-    works = [_work(one["slug"], work) for one in signing for work in one["works"]]
-    letter = _letter(brief, document, home, len(signatories))
+    """Return the addressee edition of an example letter as a PDF.
+
+    Raises `ValidationError` if the letter cannot be composed.
+    """
+    brief, example = brief_of(jurisdiction), example_association()
+    document = compose(brief, example["association"]["names"], on=DAY).document
+    signing = [member for member in example["member"] if member["works"]]
+    in_order = names.ordered([_member(member) for member in signing], OrderRule.alphabetical)
+    signatories = [_signatory(member) for member in in_order]
+    works = [_work(member["slug"], work) for member in signing for work in member["works"]]
+    letter = _letter(brief, document, example, len(signatories))
     letter = replace(letter, coalition=_coalition(brief, in_order, works))
     full = records.full_record(letter, signatories, works, salt="00" * 32)
     projection, schedule = records.project(full, records.Edition.addressee, works)
@@ -74,7 +77,7 @@ def make(jurisdiction: str) -> bytes:
 
 @cache
 def _pictures() -> Mapping[str, bytes]:
-    """The example's pictures by their digest, as they are."""
+    """Return the example's unmodified image files, keyed by digest."""
     files = [path.read_bytes() for path in sorted(EXAMPLE.glob("*.png"))]
     return {digest_bytes(data): data for data in files}
 
@@ -86,24 +89,27 @@ def _picture(name: str) -> dict[str, Any]:
 def _coalition(
     brief: Brief, members: Sequence[RollMember], works: Sequence[records.ScheduledWork]
 ) -> Mapping[str, Any]:
-    """Who stands out among the members, as a round freezes it. Raises `ValidationError` for an unknown name."""
+    """Resolve the brief's flagship members and works, as a round does when it opens.
+
+    Raises `ValidationError` for an unknown name.
+    """
     bound = coalition.bind(
         brief.as_json()["coalition"],
-        {one.member_id: one.names for one in members},
+        {roll_member.member_id: roll_member.names for roll_member in members},
         lambda member: [
-            coalition.Work(one.owners, one.title, one.titles) for one in works if member in one.owners
+            coalition.Work(work.owners, work.title, work.titles) for work in works if member in work.owners
         ],
     )
     if bound.unknown:
-        wrong = msg("%(names)s: there is no such member or work.", names=", ".join(bound.unknown))
-        raise ValidationError([FieldError("coalition", wrong)])
+        message = msg("%(names)s: there is no such member or work.", names=", ".join(bound.unknown))
+        raise ValidationError([FieldError("coalition", message)])
     return bound.wanted
 
 
-def _letter(brief: Brief, document: Document, home: Mapping[str, Any], approved: int) -> records.Letter:
-    association, languages = home["association"], document.languages
+def _letter(brief: Brief, document: Document, example: Mapping[str, Any], approved: int) -> records.Letter:
+    association, languages = example["association"], document.languages
     addressee = brief.as_json()["addressee"]
-    words = consent_texts()["texts"]["mandate"]
+    mandate = consent_texts()["texts"]["mandate"]
     reference = f"{association['code']}-{DAY.year}-0001"
     return records.Letter(
         reference=reference,
@@ -132,17 +138,20 @@ def _letter(brief: Brief, document: Document, home: Mapping[str, Any], approved:
             "rule": OrderRule.alphabetical.value,
             "sentence": _texts(names.rule_sentence(OrderRule.alphabetical), languages),
         },
-        mandate={"text": words, "digest": digest_of(words)},
+        mandate={"text": mandate, "digest": digest_of(mandate)},
         log={"origin": "log.alliance.example", "vkey": "log.alliance.example+00000000+example"},
         seal={**SEAL, "fingerprint": digest_of(SEAL)},
         verify_url=f"https://portal.alliance.example/verify/{reference}",
         exhibits=_exhibits(brief),
         countersignatures=tuple(
             records.Countersignature(
-                {"ja": one["name"]}, one["title"], SIGNED_AT, digest_of({"countersigned": one["key"]})
+                {"ja": person["name"]},
+                person["title"],
+                SIGNED_AT,
+                digest_of({"countersigned": person["key"]}),
             )
-            for one in home["people"]
-            if "officer" in one["roles"]
+            for person in example["people"]
+            if "officer" in person["roles"]
         )[:1],
     )
 
@@ -167,21 +176,20 @@ def _texts(sentence: LazyMessage, languages: Sequence[str]) -> dict[str, str]:
     return {language: sentence.render(language) for language in languages}
 
 
-def _member(one: Mapping[str, Any]) -> RollMember:
-    """A member of the association's file."""
+def _member(entry: Mapping[str, Any]) -> RollMember:
+    """Convert a member entry of association.toml to a `RollMember`."""
     return RollMember(
-        member_id=one["slug"],
-        names=one["names"],
-        language="ja" if one["country"] == "JP" else "en",
-        reading=one["reading"],
-        category=one["category"],
-        country=one["country"],
+        member_id=entry["slug"],
+        names=entry["names"],
+        language="ja" if entry["country"] == "JP" else "en",
+        reading=entry["reading"],
+        category=entry["category"],
+        country=entry["country"],
         weight=1,
     )
 
 
 def _signatory(member: RollMember) -> records.Signatory:
-    """A member as it signs in the example."""
     return records.Signatory(
         member_id=member.member_id,
         names=member.names,
@@ -193,32 +201,32 @@ def _signatory(member: RollMember) -> records.Signatory:
 
 
 def _work(owner: str, work: Sequence[Any]) -> records.ScheduledWork:
-    """A work of the association's file: title, romanised, English, kind, year, territories."""
+    """Convert a work of association.toml: title, romanised, English title, kind, year, territories."""
     title, _romanised, english, kind, year, *_territories = work
     return records.ScheduledWork((owner,), title, {"ja": title, "en": english}, kind, year)
 
 
 def _exhibits(brief: Brief) -> tuple[records.Exhibit, ...]:
-    """As a rehearsal keeps them: what the brief says of an observation stands for the file.
+    """Build the exhibits as a rehearsal does, with the brief's description in place of each file.
 
-    The brief of rehearsals has pictures of its own.
+    Only the rehearsal brief (Japan) has screenshots.
     """
     stills = example_stills() if brief.jurisdiction == "jp" else ()
     return tuple(
         records.Exhibit(
-            one["title"],
-            one["captured_at"],
-            one.get("sha256") or digest_of(one),
-            one.get("url"),
-            one.get("note"),
+            exhibit["title"],
+            exhibit["captured_at"],
+            exhibit.get("sha256") or digest_of(exhibit),
+            exhibit.get("url"),
+            exhibit.get("note"),
             picture=described(still) if still else None,
         )
-        for one, still in zip_longest(brief.as_json()["exhibits"], stills)
+        for exhibit, still in zip_longest(brief.as_json()["exhibits"], stills)
     )
 
 
 def main() -> int:
-    """Write all examples; the exit status."""
+    """Write all example letters and return the exit status."""
     FOLDER.mkdir(parents=True, exist_ok=True)
     for jurisdiction in EXAMPLES:
         try:

@@ -1,4 +1,4 @@
-"""What a rehearsal is given, read and checked whole before anything runs."""
+"""Read and validate all input files of a rehearsal before it starts."""
 
 from __future__ import annotations
 
@@ -28,7 +28,11 @@ SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv")
 
 @dataclass(frozen=True)
 class Input:
-    """Facts, rule (members named by code), members, works lists by code, how many approve, order of names."""
+    """The validated input of a rehearsal.
+
+    ``facts`` is the brief. ``rule`` and ``lists`` (the works lists) refer to members by code. ``approve`` is
+    the number of members that approve, and ``order`` the rule for sorting their names.
+    """
 
     facts: briefs.Brief
     rule: dict[str, Any]
@@ -47,7 +51,10 @@ def read_all(
     approve: int | None,
     order: str,
 ) -> Input:
-    """Read and check everything. Raises `ValidationError`; each problem names file, line and column where it can."""
+    """Read and validate all input.
+
+    Raises `ValidationError`; each field error gives the file, line and column where possible.
+    """
     facts = _brief(brief)
     registry = _members(members_file)
     codes = [row.slug or "" for row in registry.rows]
@@ -57,24 +64,24 @@ def read_all(
 
 @cache
 def example_association() -> Mapping[str, Any]:
-    """The association of rehearsals and of the demonstration, with its people and members."""
+    """Return the example association of rehearsals and the demo, with its users and members."""
     return tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))
 
 
 def example_stills() -> tuple[bytes, ...]:
-    """What the exhibits of the example look like, in their order."""
+    """Return the screenshots of the example's exhibits, in order."""
     return tuple(path.read_bytes() for path in sorted(EXAMPLE.glob("exhibit-*.png")))
 
 
 def check_folder(out: Path) -> None:
-    """Raise `ValidationError` unless files can be written to *out*; makes nothing."""
-    place = out
-    while not place.exists() and place != place.parent:
-        place = place.parent
-    if not place.is_dir():
-        raise _unusable(place, msg("This is not a folder, so nothing can be written into it."))
-    if not os.access(place, os.W_OK | os.X_OK):
-        raise _unusable(place, msg("Nothing may be written into this folder."))
+    """Raise `ValidationError` unless files can be written to *out*. Creates nothing."""
+    existing = out
+    while not existing.exists() and existing != existing.parent:
+        existing = existing.parent
+    if not existing.is_dir():
+        raise _unusable(existing, msg("This is not a folder, so nothing can be written into it."))
+    if not os.access(existing, os.W_OK | os.X_OK):
+        raise _unusable(existing, msg("Nothing may be written into this folder."))
 
 
 def _unusable(path: Path, sentence: LazyMessage) -> ValidationError:
@@ -91,29 +98,30 @@ def _bytes(path: Path) -> bytes:
         raise _unusable(path, msg("The file cannot be read: %(reason)s.", reason=reason)) from error
 
 
-# --- brief and rule -------------------------------------------------------------------------------
+# --- Brief and quorum rule ---
 
 
 def _brief(path: Path | None) -> briefs.Brief:
-    """The brief, one from which a letter can be composed; None: the one that ships with the portal."""
+    """Read a brief and check that a letter can be composed from it. None selects the bundled example."""
     unusable, today = msg("The brief cannot be used; nothing was done."), datetime.now(UTC).date()
     try:
         data = examples.example("brief.toml", today).encode() if path is None else _bytes(path)
-        facts = briefs.read_toml(data, str(path or "brief.toml"))
+        brief = briefs.read_toml(data, str(path or "brief.toml"))
     except ValidationError as error:
         raise ValidationError(error.problems, unusable) from error
     try:
-        compose(facts, example_association()["association"]["names"], on=today)
+        compose(brief, example_association()["association"]["names"], on=today)
     except ValidationError as error:
         problems = [
-            FieldError(f"{path or 'brief.toml'}, {one.where}", one.sentence) for one in error.problems
+            FieldError(f"{path or 'brief.toml'}, {problem.where}", problem.sentence)
+            for problem in error.problems
         ]
         raise ValidationError(problems, unusable) from error
-    return facts
+    return brief
 
 
 def _rule(text: str, codes: list[str]) -> dict[str, Any]:
-    """A rule in the text itself or in a file; the members it names are among *codes*."""
+    """Parse a quorum rule, given inline or as a file name, and check that its members are in *codes*."""
     path = Path(text)
     is_file = path.suffix in {".toml", ".json"}
     unusable = msg("The quorum rule cannot be used; nothing was done.")
@@ -126,23 +134,25 @@ def _rule(text: str, codes: list[str]) -> dict[str, Any]:
         evaluation.bind_members(rule, {code: code for code in codes})
     except ValidationError as error:
         problems = [
-            FieldError(f"{path}, {one.where}" if is_file else one.where, one.sentence)
-            for one in error.problems
+            FieldError(f"{path}, {problem.where}" if is_file else problem.where, problem.sentence)
+            for problem in error.problems
         ]
         raise ValidationError(problems, unusable) from error
     return rule
 
 
-# --- members and works ----------------------------------------------------------------------------
+# --- Members and works ---
 
 
 def _members(path: Path) -> members.MembersRead:
     read = members.read_members_csv(_bytes(path))
-    problems = [FieldError(f"{path or 'brief.toml'}, {one.where}", one.sentence) for one in read.problems]
+    problems = [
+        FieldError(f"{path or 'brief.toml'}, {problem.where}", problem.sentence) for problem in read.problems
+    ]
     for row, line in zip(read.rows, read.lines, strict=True):
         if not row.slug:
-            sentence = msg("Give the member a code (slug): its works list is found by it.")
-            problems.append(FieldError(f"{path}, line {line}", sentence))
+            message = msg("Give the member a code (slug): its works list is found by it.")
+            problems.append(FieldError(f"{path}, line {line}", message))
         problems += _not_on_paper(f"{path}, line {line}", *row.names.values())
     if not read.rows and not problems:
         problems = [FieldError(str(path), msg("There is no member in this file."))]
@@ -152,21 +162,21 @@ def _members(path: Path) -> members.MembersRead:
 
 
 def _lists(folder: Path, codes: list[str]) -> dict[str, Path]:
-    """Each member's list, by its code: ``<code>.csv``, ``<code>.xlsx``, ``.ods`` or ``.tsv``."""
+    """Find and validate each member's works list: ``<code>.csv``, ``.xlsx``, ``.ods`` or ``.tsv``."""
     if not folder.is_dir():
         raise _unusable(folder, msg("There is no such folder."))
-    found, problems = {}, []
+    lists, problems = {}, []
     for code in codes:
         paths = [folder / f"{code}{suffix}" for suffix in SUFFIXES]
-        path = next((one for one in paths if one.is_file()), None)
+        path = next((candidate for candidate in paths if candidate.is_file()), None)
         if path is None:
             problems.append(FieldError(str(paths[0]), msg("There is no works list of this member.")))
         else:
-            found[code] = path
-    problems += [problem for path in found.values() for problem in _list_problems(path)]
+            lists[code] = path
+    problems += [problem for path in lists.values() for problem in _list_problems(path)]
     if problems:
         raise ValidationError(problems, msg("The works lists cannot be used; nothing was done."))
-    return found
+    return lists
 
 
 def _list_problems(path: Path) -> list[FieldError]:
@@ -175,27 +185,28 @@ def _list_problems(path: Path) -> list[FieldError]:
     except spreadsheet.ReadError as error:
         where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
         return [FieldError(where, error.sentence)]
-    if not read.mapping.names_title:  # a guess would be for somebody to look at
+    if not read.mapping.names_title:  # A guessed title column would need a person to confirm it.
         return [FieldError(str(path), spreadsheet.NO_TITLES)]
     problems = [
-        FieldError(f"{path}, line {one.line}, column {one.column}", one.sentence) for one in read.problems
+        FieldError(f"{path}, line {problem.line}, column {problem.column}", problem.sentence)
+        for problem in read.problems
     ]
-    name_of = {column: name for name, column in read.mapping.taken}
+    headers = {column: name for name, column in read.mapping.taken}
     for row in read.rows:
         for column in TITLES:
-            where = f"{path}, line {row.line}, column {name_of.get(column, column.value)}"
+            where = f"{path}, line {row.line}, column {headers.get(column, column.value)}"
             text = {
                 Column.title_main: row.title,
                 Column.title_ja: row.title_ja,
                 Column.title_en: row.title_en,
             }
-            if column in name_of:
+            if column in headers:
                 problems += _not_on_paper(where, text[column])
     return problems
 
 
 def _not_on_paper(where: str, *texts: str) -> list[FieldError]:
-    """Why these texts cannot be printed in the letter: a character that no typeface here has."""
+    """Return an error for each text with a character that no available font can print."""
     problems = []
     for text in texts:
         try:

@@ -1,4 +1,4 @@
-"""The files a rehearsal leaves: all of one run, or none."""
+"""Write the output files of a rehearsal, without mixing the files of two runs."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ OUTBOX: Final = "outbox"
 
 
 def names() -> tuple[str, ...]:
-    """The files' names, the mails aside."""
+    """Return the names of the output files, excluding emails."""
     return (*(name.format(edition) for edition in EDITIONS for name in PER_EDITION), *OF_THE_RUN)
 
 
 def clear(out: Path) -> None:
-    """Take away what an earlier run left in *out*, and nothing else that may lie there."""
+    """Delete the output of an earlier run from *out*, leaving any other files alone."""
     for name in names():
         (out / name).unlink(missing_ok=True)
     for mail in (out / OUTBOX).glob("*.eml"):
@@ -28,19 +28,19 @@ def clear(out: Path) -> None:
 
 
 def write(out: Path, files: Mapping[str, bytes], outbox: Path) -> None:
-    """Put *files* (by name) and the mails of the folder *outbox* into *out*, instead of an earlier run's.
+    """Replace the output in *out* with *files* (keyed by name) and the emails in the folder *outbox*.
 
-    Everything is written beside its place first: a full disk leaves *out* as it was, and no interruption
-    leaves files of two runs there. Raises `OSError`.
+    Everything is written to a temporary folder first, so a full disk leaves *out* unchanged and an
+    interruption never leaves files from two runs. Raises `OSError`.
     """
     assert set(files) == set(names())
     out.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix=".rehearsal-", dir=out) as folder:
-        new = Path(folder)
+        staging = Path(folder)
         for name, data in files.items():
-            (new / name).write_bytes(data)
-        shutil.copytree(outbox, new / OUTBOX)
+            (staging / name).write_bytes(data)
+        shutil.copytree(outbox, staging / OUTBOX)
         clear(out)
         (out / OUTBOX).mkdir(exist_ok=True)
-        for path in [*(new / name for name in files), *(new / OUTBOX).glob("*.eml")]:
-            path.replace(out / path.relative_to(new))
+        for path in [*(staging / name for name in files), *(staging / OUTBOX).glob("*.eml")]:
+            path.replace(out / path.relative_to(staging))

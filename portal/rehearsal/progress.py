@@ -1,4 +1,4 @@
-"""What a rehearsal shows while it runs: a bar for each phase, and a table at the end."""
+"""Progress output of a rehearsal: a progress bar for each phase and a summary table."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from rich.table import Table
 from portal.core.i18n.messages import LazyMessage, msg
 
 Step = Callable[..., None]
-"""Called for each thing done, or with how many were done."""
+"""Callback that advances a phase by one step, or by the given count."""
 
 
 def _console() -> Console:
-    """Standard output; where that is a file or a pipe, plain lines whatever the environment says."""
-    # Logs set FORCE_COLOR and the like; rich would then move the cursor in a file.
+    """Return a console for standard output. Files and pipes always get plain text."""
+    # CI systems set FORCE_COLOR or similar, which would make rich write cursor movements to a file.
     return Console(
         highlight=False,
         markup=False,
@@ -32,7 +32,7 @@ def _console() -> Console:
 
 @dataclass
 class Report:
-    """Phases with their counts and seconds, in *language*."""
+    """A progress reporter that records each phase's count and duration, and prints in *language*."""
 
     language: str
     console: Console = field(default_factory=_console)
@@ -40,9 +40,9 @@ class Report:
 
     @contextmanager
     def phase(self, title: LazyMessage, total: int) -> Iterator[Step]:
-        """A phase of about *total* steps; gives the function to call for each.
+        """Time a phase of about *total* steps, and yield the callback to call after each step.
 
-        On a terminal a bar moves; elsewhere one line is written when the phase is over.
+        A terminal shows a progress bar. Otherwise one line is printed when the phase ends.
         """
         name, started, done = title.render(self.language), monotonic(), 0
         with self._bar(name, total) as show:
@@ -79,13 +79,13 @@ class Report:
             yield lambda now: bar.update(task, completed=now, total=max(now, total))
 
     def say(self, text: LazyMessage | str) -> None:
-        """One line."""
+        """Print one line."""
         self.console.print(text.render(self.language) if isinstance(text, LazyMessage) else text)
 
     def table(self) -> None:
-        """Print phase, count, seconds."""
-        words = (msg("phase"), msg("count"), msg("seconds"))
-        table = Table(*(word.render(self.language) for word in words))
+        """Print the count and duration of each phase."""
+        headings = (msg("phase"), msg("count"), msg("seconds"))
+        table = Table(*(heading.render(self.language) for heading in headings))
         for name, count, seconds in self.phases:
             table.add_row(name, str(count), f"{seconds:.2f}")
         self.console.print(table)

@@ -1,4 +1,4 @@
-"""The rehearsal: a whole campaign from files, in an installation that is thrown away (DESIGN §2)."""
+"""Run a rehearsal: a whole campaign from input files, in a temporary installation."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ T = TypeVar("T")
 
 @dataclass
 class _Stage:
-    """What a rehearsal has at hand."""
+    """The installation, worker and seats of a running rehearsal."""
 
     settings: Settings
     house: Installation
@@ -76,34 +76,34 @@ def rehearse(
     make_worker: MakeWorker,
     language: str,
 ) -> bool:
-    """Run the campaign and write its files to *out*; whether our own check of them passes.
+    """Run the campaign, write its files to *out*, and return True if the letters pass verification.
 
-    Raises `Invalid` for an input that cannot be used (file, line, column, reason) before anything runs;
-    *out* is then as it was. Raises `Conflict` where there is no letter, above all because the quorum is
-    not reached, with what is missing; *out* is then without the letter of an earlier run.
+    Invalid input raises `ValidationError` (with file, line, column and reason) before anything runs, leaving
+    *out* unchanged. If no letter is issued, usually because the quorum is not met, `Conflict` is raised with
+    what is missing, and the output of any earlier run is deleted from *out*.
     """
     inputs.check_folder(out)
-    given = inputs.read_all(
+    rehearsal_input = inputs.read_all(
         members_file, works_folder, brief=brief, quorum_rule=quorum_rule, approve=approve, order=order
     )
     report = Report(language)
     with _throw_away_installation() as settings:
         try:
-            stage = _open(settings, make_worker, report)
-            issue = _campaign(stage, given, _enter_members(stage, given.registry))
+            context = _open(settings, make_worker, report)
+            issue = _campaign(context, rehearsal_input, _enter_members(context, rehearsal_input.registry))
         except PortalError:
             output.clear(out)
             raise
-        _write(stage, out, issue)
-    return _verify(report, stage.house, out)
+        _write(context, out, issue)
+    return _verify(report, context.house, out)
 
 
-# --- the installation -----------------------------------------------------------------------------
+# --- Installation ---
 
 
 @dataclass(frozen=True)
 class _Folder:
-    """Takes messages as files. What is thrown away need not survive a power cut: nothing waits for disks."""
+    """A mail backend that writes files without fsync, since the installation is temporary."""
 
     path: Path
 
@@ -114,8 +114,8 @@ class _Folder:
 
 @contextmanager
 def _throw_away_installation() -> Iterator[Settings]:
-    """A database, keys and an outbox of their own, marked as a rehearsal and in use until the end."""
-    before = _or_none(db.current), _or_none(mailer.current)
+    """Switch to a temporary database, keys and outbox, marked as a rehearsal, until the block exits."""
+    previous = _or_none(db.current), _or_none(mailer.current)
     with tempfile.TemporaryDirectory(prefix="rensho-rehearsal-") as folder:
         settings = Settings(
             data_dir=Path(folder),
@@ -133,8 +133,8 @@ def _throw_away_installation() -> Iterator[Settings]:
             yield settings
         finally:
             database.dispose()
-            db.use(before[0])
-            mailer.configure(before[1])
+            db.use(previous[0])
+            mailer.configure(previous[1])
 
 
 def _or_none(current: Callable[[], T]) -> T | None:
@@ -149,7 +149,7 @@ def _without_waiting_for_the_disk(connection: Any, _record: object) -> None:
 
 
 def _open(settings: Settings, make_worker: MakeWorker, report: Report) -> _Stage:
-    """The installation's association, staff and officer."""
+    """Open the installation and create its association, staff user and officer."""
     house = open_house(settings)
     worker = make_worker(house)
     example = inputs.example_association()
@@ -164,13 +164,13 @@ def _open(settings: Settings, make_worker: MakeWorker, report: Report) -> _Stage
     return _Stage(settings, house, worker, report, staff, officer)
 
 
-def _enter_members(stage: _Stage, registry: members.MembersRead) -> dict[str, str]:
-    """The registry, and a signatory at each member: invited by mail, accepted; ids by code."""
+def _enter_members(context: _Stage, registry: members.MembersRead) -> dict[str, str]:
+    """Create the members, each with a signatory who accepts an emailed invitation. Return IDs by code."""
     ids, people = {}, []
-    with stage.report.phase(msg("Members and invitations"), len(registry.rows)) as step:
+    with context.report.phase(msg("Members and invitations"), len(registry.rows)) as step:
         for number, row in enumerate(registry.rows, 1):
             code = row.slug or ""
-            ids[code] = db.run(members.create_member, stage.staff(), row=row).id
+            ids[code] = db.run(members.create_member, context.staff(), row=row).id
             person = scenario.Person(
                 name=f"Signatory of {code}",
                 email=row.contact_email or f"signatory-{number}@members.example",
@@ -178,92 +178,101 @@ def _enter_members(stage: _Stage, registry: members.MembersRead) -> dict[str, st
                 title={"en": "Signatory (rehearsal)", "ja": "署名権者（予行）"},
             )
             people.append((ids[code], person))
-        seats = scenario.seats_for(stage.settings.outbox_dir, stage.worker, stage.staff(), people, step)
-    stage.seats |= dict(zip(ids.values(), seats, strict=True))
+        seats = scenario.seats_for(context.settings.outbox_dir, context.worker, context.staff(), people, step)
+    context.seats |= dict(zip(ids.values(), seats, strict=True))
     return ids
 
 
-# --- the campaign ---------------------------------------------------------------------------------
+# --- Campaign ---
 
 
-def _campaign(stage: _Stage, given: Input, member_ids: dict[str, str]) -> IssueView:
-    report, facts, staff = stage.report, given.facts, stage.staff()
+def _campaign(context: _Stage, rehearsal_input: Input, member_ids: dict[str, str]) -> IssueView:
+    report, brief, staff = context.report, rehearsal_input.facts, context.staff()
     with report.phase(msg("Campaign and draft"), 2) as step:
-        campaign = scenario.set_up_campaign(staff, facts, member_ids.values(), given.order)
-        scenario.add_exhibits(staff, stage.house, campaign.id, facts)
+        campaign = scenario.set_up_campaign(staff, brief, member_ids.values(), rehearsal_input.order)
+        scenario.add_exhibits(staff, context.house, campaign.id, brief)
         step()
-        revision = scenario.publish_draft(staff, campaign.id, facts, "予行 / rehearsal")
+        revision = scenario.publish_draft(staff, campaign.id, brief, "予行 / rehearsal")
         step()
-    with report.phase(msg("Works lists"), len(given.lists)) as step:
-        for code, path in given.lists.items():
-            act = stage.member(member_ids[code])
+    with report.phase(msg("Works lists"), len(rehearsal_input.lists)) as step:
+        for code, path in rehearsal_input.lists.items():
+            act = context.member(member_ids[code])
             db.run(campaigns.answer, act, campaign_id=campaign.id, member_id=member_ids[code], join=True)
             scenario.give_works(act, campaign.id, path.read_bytes(), path.name)
             step()
     with report.phase(msg("Jointly owned works"), 0) as step:
-        step(scenario.settle_claims((stage.member(one) for one in member_ids.values()), campaign.id))
-    staff = stage.staff()
+        step(
+            scenario.settle_claims(
+                (context.member(member_id) for member_id in member_ids.values()), campaign.id
+            )
+        )
+    staff = context.staff()
     round_ = db.run(
         signoffs.open_round,
         staff,
         letter_id=revision.letter_id,
-        rule=evaluation.bind_members(given.rule, member_ids),
+        rule=evaluation.bind_members(rehearsal_input.rule, member_ids),
         deadline=staff.at + timedelta(days=14),
     )
-    willing = list(member_ids.values())[: given.approve]
-    with report.phase(msg("Sign-offs"), len(willing)) as step:
-        for member_id in willing:
-            scenario.approve(stage.member(member_id), round_.id)
+    approving = list(member_ids.values())[: rehearsal_input.approve]
+    with report.phase(msg("Sign-offs"), len(approving)) as step:
+        for member_id in approving:
+            scenario.approve(context.member(member_id), round_.id)
             step()
-    return _carry_and_issue(stage, round_.id, revision.letter_id)
+    return _carry_and_issue(context, round_.id, revision.letter_id)
 
 
-def _carry_and_issue(stage: _Stage, round_id: str, letter_id: str) -> IssueView:
-    """Close, countersign, issue. Raises `Conflict`: the quorum is not reached, a text is not printable."""
-    verdict = db.read(lambda session, act: signoffs.verdict(session, round_id, act.at), stage.staff())
+def _carry_and_issue(context: _Stage, round_id: str, letter_id: str) -> IssueView:
+    """Close the round, then countersign and issue the letter.
+
+    Raises `Conflict` if the quorum is not met or a text cannot be printed.
+    """
+    verdict = db.read(lambda session, act: signoffs.verdict(session, round_id, act.at), context.staff())
     if not verdict.reached:
-        stage.report.table()
-        what = _joined(verdict.missing)
-        raise Conflict(msg("The quorum is not reached, so there is no letter. Missing: %(what)s", what=what))
-    with stage.report.phase(msg("Countersign, issue, seal"), 3) as step:
-        round_ = db.run(signoffs.close_round, stage.staff(), round_id=round_id)
+        context.report.table()
+        missing = _joined(verdict.missing)
+        raise Conflict(
+            msg("The quorum is not reached, so there is no letter. Missing: %(what)s", what=missing)
+        )
+    with context.report.phase(msg("Countersign, issue, seal"), 3) as step:
+        round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
         step()
         db.run(
             signoffs.countersign,
-            stage.officer(),
+            context.officer(),
             round_id=round_id,
             revision_digest=round_.revision_digest,
             frame_digest=round_.frame_digest,
         )
         step()
         try:
-            issue = scenario.issue(stage.staff(), letter_id, stage.house, stage.worker)
+            issue = scenario.issue(context.staff(), letter_id, context.house, context.worker)
         except ValueError as error:
             raise Conflict(msg("The letter cannot be made: %(reason)s", reason=str(error))) from error
         step()
     return issue
 
 
-def _joined(sentences: tuple[LazyMessage, ...]) -> LazyMessage:
-    result = sentences[0]
-    for one in sentences[1:]:
-        result = msg("%(first)s; %(second)s", first=result, second=one)
+def _joined(messages: tuple[LazyMessage, ...]) -> LazyMessage:
+    result = messages[0]
+    for message in messages[1:]:
+        result = msg("%(first)s; %(second)s", first=result, second=message)
     return result
 
 
-# --- output ---------------------------------------------------------------------------------------
+# --- Output ---
 
 
-def _write(stage: _Stage, out: Path, issue: IssueView) -> None:
-    """The files of both editions, the log's and the seal's, the mails."""
-    staff, files = stage.staff(), stage.house.files
+def _write(context: _Stage, out: Path, issue: IssueView) -> None:
+    """Write both editions, the log's checkpoint and key, the seal's certificate and the emails."""
+    staff, files = context.staff(), context.house.files
     proof = db.read(lambda session, _act: verification.proof_of(session, issue.id), staff)
     checkpoint = db.read(lambda session, _act: log.latest_checkpoint(session), staff)
     assert checkpoint is not None, "the worker signs one after every entry"
     written = {
         "checkpoint": checkpoint.text.encode(),
-        "log.vkey": f"{stage.house.log_key.vkey}\n".encode(),
-        "seal.pem": stage.house.sealer.pem().encode(),
+        "log.vkey": f"{context.house.log_key.vkey}\n".encode(),
+        "seal.pem": context.house.sealer.pem().encode(),
     }
     for view in issue.editions:
         _, projection = db.read(letters.edition, staff, issue_id=issue.id, name=view.edition)
@@ -274,16 +283,16 @@ def _write(stage: _Stage, out: Path, issue: IssueView) -> None:
             f"letter.{view.edition}.tlog-proof": proof.encode(),
         }
     try:
-        output.write(out, written, stage.settings.outbox_dir)
+        output.write(out, written, context.settings.outbox_dir)
     except OSError as error:
         reason = error.strerror or type(error).__name__
         raise Conflict(msg("The files cannot be written: %(reason)s.", reason=reason)) from error
 
 
 def _verify(report: Report, house: Installation, out: Path) -> bool:
-    """Check every letter as a stranger would: offline, from the files alone."""
+    """Verify each edition as a third party would: offline, from the output files alone."""
 
-    def checked(edition: str) -> verification.Checked:
+    def verify_edition(edition: str) -> verification.Checked:
         return verification.check_file(
             out / f"letter.{edition}.pdf",
             house=house,
@@ -294,25 +303,25 @@ def _verify(report: Report, house: Installation, out: Path) -> bool:
         )
 
     verdicts = {}
-    # Each check is a process of its own, so they can run side by side.
+    # Each check runs in its own subprocess, so they can run in parallel.
     with (
         report.phase(msg("Check as a stranger would"), len(output.EDITIONS)) as step,
         ThreadPoolExecutor() as pool,
     ):
-        for edition, found in zip(output.EDITIONS, pool.map(checked, output.EDITIONS), strict=True):
-            verdicts[edition] = found
+        for edition, result in zip(output.EDITIONS, pool.map(verify_edition, output.EDITIONS), strict=True):
+            verdicts[edition] = result
             step()
     report.table()
-    for edition, found in verdicts.items():
+    for edition, result in verdicts.items():
         record = json.loads((out / f"record.{edition}.json").read_bytes())
-        report.say(_figures(edition, record, found))
-        if not found.genuine:
-            for line in found.lines(report.language):
+        report.say(_figures(edition, record, result))
+        if not result.genuine:
+            for line in result.lines(report.language):
                 report.say(line)
-    return all(found.genuine for found in verdicts.values())
+    return all(result.genuine for result in verdicts.values())
 
 
-def _figures(edition: str, record: Mapping[str, Any], found: verification.Checked) -> LazyMessage:
+def _figures(edition: str, record: Mapping[str, Any], result: verification.Checked) -> LazyMessage:
     return msg(
         "%(edition)s edition: %(reference)s, %(named)s of %(total)s members named, "
         "%(works)s works: %(verdict)s",
@@ -321,5 +330,5 @@ def _figures(edition: str, record: Mapping[str, Any], found: verification.Checke
         named=len(record["signatories"]["named"]),
         total=record["signatories"]["total"],
         works=record["schedule"]["works"],
-        verdict=found.verdict.sentence,
+        verdict=result.verdict.sentence,
     )

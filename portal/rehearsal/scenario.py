@@ -1,6 +1,6 @@
-"""The steps of a campaign, each through the use case that the pages call, for people who are not there.
+"""Campaign steps for simulated users, shared by rehearsals and the demo.
 
-Rehearsal and demonstration both play: they hold everybody's seats and act for each in turn.
+Each step calls the same use cases as the web pages, acting as the user in the relevant seat.
 """
 
 from __future__ import annotations
@@ -37,13 +37,13 @@ from portal.rehearsal import inputs
 from portal.signoffs import service as signoffs
 from portal.works import service as works
 
-PASSWORD = "lanterns over a quiet harbour"  # noqa: S105 - of invented people in throw-away installations
+PASSWORD = "lanterns over a quiet harbour"  # noqa: S105 - for fictional users in temporary installations
 AGENT = "Rensho rehearsal"
 
 
 @dataclass(frozen=True)
 class Person:
-    """Somebody who is to have a seat; ``title`` by language."""
+    """A simulated user who is to be given a seat. ``title`` is keyed by language."""
 
     name: str
     email: str
@@ -53,7 +53,7 @@ class Person:
 
 
 def acting(seat: members.SeatView, at: datetime) -> Actor:
-    """An act of the person in this seat, proven for whatever it is."""
+    """Return an actor for the user in *seat*, with a step-up proof that is valid for any action."""
     return Actor(
         at=at,
         person_id=seat.person_id,
@@ -69,7 +69,7 @@ def acting(seat: members.SeatView, at: datetime) -> Actor:
     )
 
 
-# --- people ---------------------------------------------------------------------------------------
+# --- Users ---
 
 
 def seats_for(
@@ -79,10 +79,10 @@ def seats_for(
     people: Sequence[tuple[str | None, Person]],
     step: Callable[[], None] = lambda: None,
 ) -> list[members.SeatView]:
-    """Invite people by mail, open the mails, accept: the way everybody comes in. Their seats, in order.
+    """Invite users by email, accept each invitation, and return their seats in order.
 
-    *people* are pairs of a member's id (None: the association) and who is to sit there. An address that
-    stands twice is one person with two seats, as at sister companies. *step* is called for each.
+    *people* holds pairs of a member ID (None for the association) and a user. A duplicate email address is
+    one user with two seats, as happens at affiliates. *step* is called after each seat.
     """
     names: dict[str, str] = {}
     for member_id, person in people:
@@ -90,7 +90,7 @@ def seats_for(
             members.invite,
             inviter,
             email=person.email,
-            # Who has an account keeps its name, and who binds is verified by that name and no other.
+            # An existing account keeps its name, and signing authority is verified for that name only.
             name=names.setdefault(person.email.casefold(), person.name),
             roles=person.roles,
             member_id=member_id,
@@ -99,13 +99,13 @@ def seats_for(
             authority=" / ".join(person.title.values()),
         )
     worker.drain(inviter.at)
-    tokens, known, seats = _tokens_mailed(outbox), dict[str, str](), list[members.SeatView]()
+    tokens, person_ids, seats = _tokens_mailed(outbox), dict[str, str](), list[members.SeatView]()
     for _, person in people:
         address = person.email.casefold()
         act = replace(
             system_actor(inviter.at, person.language),
             roles=frozenset(),
-            person_id=known.get(address),
+            person_id=person_ids.get(address),
             person_name=person.name,
             user_agent=AGENT,
         )
@@ -116,7 +116,7 @@ def seats_for(
             name=person.name,
             password=PASSWORD,
         )
-        known[address] = accepted.person_id
+        person_ids[address] = accepted.person_id
         seats.append(db.read(_seat, inviter, accepted.seat_id))
         step()
     return seats
@@ -127,29 +127,29 @@ def _seat(session: Session, _act: Actor, seat_id: str) -> members.SeatView:
 
 
 def _tokens_mailed(outbox: Path) -> dict[str, list[str]]:
-    """The tokens of the invitations in the outbox by address (without case), the oldest first."""
+    """Return the invitation tokens in the outbox by case-folded email address, oldest first."""
     tokens: dict[str, list[str]] = {}
-    for path in sorted(outbox.glob("*.eml")):  # the names are ordered by time
-        if (found := mailed_invitation(path)) is not None:
-            tokens.setdefault(found[0], []).append(found[1])
+    for path in sorted(outbox.glob("*.eml")):  # File names sort by time.
+        if (invitation := mailed_invitation(path)) is not None:
+            tokens.setdefault(invitation[0], []).append(invitation[1])
     return tokens
 
 
 def mailed_invitation(path: Path) -> tuple[str, str] | None:
-    """To whom (without case) the message in this file invites, and the token; None if it does not invite."""
+    """Return the case-folded recipient and the token of an invitation email, or None for other mail."""
     message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
     body = message.get_body()
-    found = re.search(r"/invitation/([\w-]+)", body.get_content() if body else "")
-    return (str(message["To"]).casefold(), found[1]) if found else None
+    match = re.search(r"/invitation/([\w-]+)", body.get_content() if body else "")
+    return (str(message["To"]).casefold(), match[1]) if match else None
 
 
-# --- the campaign ---------------------------------------------------------------------------------
+# --- Campaign ---
 
 
 def set_up_campaign(
     staff: Actor, brief: briefs.Brief, member_ids: Iterable[str], order: str
 ) -> campaigns.CampaignView:
-    """A campaign with the brief's title and addressee, its members asked."""
+    """Create a campaign with the brief's title and addressee, and invite the members."""
     addressee = brief.as_json()["addressee"]
     campaign = db.run(
         campaigns.create,
@@ -169,7 +169,7 @@ def set_up_campaign(
 
 
 def set_up_association(act: Actor, house: Installation, association: Mapping[str, Any]) -> None:
-    """The association of the example (`portal.rehearsal.inputs.example_association`), with its letterhead."""
+    """Set up the example association (`inputs.load_example_association`) and its letterhead."""
     db.run(
         members.set_association,
         act,
@@ -178,39 +178,40 @@ def set_up_association(act: Actor, house: Installation, association: Mapping[str
         address=association["address"],
         contact=association["contact"],
     )
-    pictures = {part: (inputs.EXAMPLE / association[part]).read_bytes() for part in letterhead.SIZES}
-    db.run(letterhead.change, act, given=pictures, removed=frozenset(), files=house.files)
+    images = {part: (inputs.EXAMPLE / association[part]).read_bytes() for part in letterhead.SIZES}
+    db.run(letterhead.change, act, given=images, removed=frozenset(), files=house.files)
 
 
 def add_exhibits(
     staff: Actor, house: Installation, campaign_id: str, brief: briefs.Brief, stills: Sequence[bytes] = ()
 ) -> int:
-    """The brief's exhibits; a brief holds no files, so what it says of an observation is the file.
+    """Add the brief's exhibits and return their number.
 
-    *stills* are pictures of them, in their order, for the letter.
+    A brief contains no files, so each exhibit's description is stored as its file. *stills* are the
+    screenshots to print in the letter, in the same order.
     """
-    for one, still in zip_longest(brief.exhibits, stills[: len(brief.exhibits)]):
-        described = dict(brief.as_json()["exhibits"][one.number - 1])
+    for exhibit, still in zip_longest(brief.exhibits, stills[: len(brief.exhibits)]):
+        description = dict(brief.as_json()["exhibits"][exhibit.number - 1])
         db.run(
             evidence.add,
             staff,
             campaign_id=campaign_id,
-            title=dict(one.title),
-            captured_at=one.captured_at,
-            data=canonical(described),
-            file_name=f"exhibit-{one.number}.json",
+            title=dict(exhibit.title),
+            captured_at=exhibit.captured_at,
+            data=canonical(description),
+            file_name=f"exhibit-{exhibit.number}.json",
             files=house.files,
-            note=dict(one.note or {}),
-            url=one.url,
-            prompt=one.prompt,
-            product=one.version,
+            note=dict(exhibit.note or {}),
+            url=exhibit.url,
+            prompt=exhibit.prompt,
+            product=exhibit.version,
             still=still,
         )
     return len(brief.exhibits)
 
 
 def publish_draft(staff: Actor, campaign_id: str, brief: briefs.Brief, note: str) -> drafting.RevisionView:
-    """The letter composed from the brief, published as its first revision."""
+    """Compose a letter from the brief and publish it as the first revision."""
     letter = db.run(drafting.create_letter, staff, campaign_id=campaign_id, brief=brief)
     versions = {
         key: text.version for key, text in db.read(drafting.working_copy, staff, letter_id=letter.id).items()
@@ -219,7 +220,10 @@ def publish_draft(staff: Actor, campaign_id: str, brief: briefs.Brief, note: str
 
 
 def give_works(act: Actor, campaign_id: str, data: bytes, file_name: str) -> works.SubmissionView:
-    """Upload a list, confirm what the preview says, submit it. Raises `portal.works.formats.spreadsheet.ReadError`."""
+    """Upload a works list, confirm the preview and submit it.
+
+    Raises `portal.works.formats.spreadsheet.ReadError`.
+    """
     assert act.member_id is not None
     member_id, result = act.member_id, works.read(data)
     upload = db.run(
@@ -236,14 +240,14 @@ def give_works(act: Actor, campaign_id: str, data: bytes, file_name: str) -> wor
 
 
 def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
-    """Both members of every title listed twice say that they own it jointly; how many titles."""
+    """Have the members mark every title that another also claims as jointly owned; return the count."""
     titles: set[str] = set()
     for act in acts:
         assert act.member_id is not None
-        here = {"campaign_id": campaign_id, "member_id": act.member_id}
-        keys = [claim.key for claim in db.read(works.own_claims, act, **here) if claim.asked]
+        scope = {"campaign_id": campaign_id, "member_id": act.member_id}
+        keys = [claim.key for claim in db.read(works.own_claims, act, **scope) if claim.asked]
         if keys:
-            db.run(works.mark_joint, act, **here, keys=keys)
+            db.run(works.mark_joint, act, **scope, keys=keys)
             titles.update(keys)
     return len(titles)
 
@@ -251,7 +255,7 @@ def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
 def approve(
     act: Actor, round_id: str, *, naming: str = "public", listing: str = "public"
 ) -> signoffs.ReceiptView:
-    """Read the revision and sign it off, with the digests that stand on the page."""
+    """Mark the revision as read and sign it off, with the digests that the page would display."""
     ballot = db.read(signoffs.ballot, act, round_id=round_id)
     db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
     consents = {"text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": True}
@@ -267,7 +271,7 @@ def approve(
 
 
 def shown(ballot: signoffs.MemberBallot, act: Actor) -> signoffs.DisplayedDigests:
-    """The digests that the sign-off page would have shown."""
+    """Return the digests that the sign-off page would display."""
     submission = db.read(
         lambda session, _act: works.latest_submission(
             session, ballot.round.campaign_id, ballot.line.member_id
@@ -283,13 +287,13 @@ def shown(ballot: signoffs.MemberBallot, act: Actor) -> signoffs.DisplayedDigest
 
 
 def issue(staff: Actor, letter_id: str, house: Installation, worker: Worker) -> IssueView:
-    """Reserve, seal, and let the worker sign a checkpoint over it and deliver the messages.
+    """Reserve and seal the letter, then run the worker to sign a checkpoint and deliver the messages.
 
-    Raises `ValueError` where the letter cannot be printed, which names the text.
+    Raises `ValueError`, naming the text at fault, if the letter cannot be printed.
     """
     view = db.run(issuance.reserve, staff, letter_id=letter_id, house=house)
     at = staff.at + timedelta(seconds=1)
-    # The worker's job would do it, but keep what goes wrong to itself and try again later.
+    # Seal directly: the worker's job would swallow any error and retry later.
     issuance.seal(system_actor(at), issue_id=view.id, house=house)
     worker.drain(at)
     return db.read(letters.issue, staff, view.id)

@@ -59,12 +59,12 @@ def sign_in() -> ResponseReturnValue:
     if user is None:
         raise NotFound
     act = current_actor()
-    entered = identity.sign_in(act, email=user.email, password=scenario.PASSWORD)
-    if isinstance(entered, identity.SecondStep):
+    result = identity.sign_in(act, email=user.email, password=scenario.PASSWORD)
+    if isinstance(result, identity.SecondStep):
         code = db.run(identity.issue_demo_code, act, person_id=user.id)
-        entered = identity.take_second_step(act, token=entered.token, answer=identity.Answer(code=code))
+        result = identity.take_second_step(act, token=result.token, answer=identity.Answer(code=code))
     # Stay in the language of the sign-in page: the demo accounts are created with Japanese.
     db.run(identity.choose_language, replace(act, person_id=user.id), language=act.language)
-    response = go_on(replace(entered, language=act.language), DemoSignInForm())
-    session[_SIGNED_IN_BY_BUTTON] = True  # after go_on(), which clears the cookie
+    response = go_on(replace(result, language=act.language), DemoSignInForm())
+    session[_SIGNED_IN_BY_BUTTON] = True  # Set last: the call above clears the cookie.
     return response
