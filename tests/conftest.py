@@ -1,4 +1,4 @@
-"""What every test may ask for: a database of either kind, an act, the shared data, a running portal."""
+"""Shared fixtures: SQLite and PostgreSQL databases, actors, shared data and the application."""
 
 import os
 import shutil
@@ -24,7 +24,7 @@ from portal.core.permissions import Role
 from portal.models import load_models
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
-from tests.support.network import no_network  # noqa: F401 - autouse: no test reaches a network
+from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
 from tests.support.programs import POSTGRES, postgres_program
 from tests.support.tiers import SHARED_DATA, SOAK, sample_size
 
@@ -35,9 +35,9 @@ _ROOM = 6 << 30
 
 
 def _in_memory() -> str:
-    """A folder that is kept in memory, if the machine has one and enough of it; else empty.
+    """Return a RAM-backed folder if there is one with enough space, otherwise an empty string.
 
-    Thousands of databases are made and thrown away, and waiting for a disk would take a tenth of the time.
+    The suite creates thousands of databases, and disk I/O would take a tenth of its time.
     """
     folder, facts = Path("/dev/shm"), Path("/proc/meminfo")
     if not os.access(folder, os.W_OK) or shutil.disk_usage(folder).free < _ROOM or not facts.is_file():
@@ -50,7 +50,7 @@ QUICK = _in_memory()
 if QUICK:
     os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", QUICK)
 
-# Every run meets the same examples, so that a failure is of the change at hand; the soak looks for new ones.
+# Use the same examples on every run, so that failures are reproducible. The soak tries new ones.
 settings.register_profile(
     "default",
     deadline=None,
@@ -69,7 +69,7 @@ LONG = (
     "deploy/test_wheel.py",
     "rehearsal/test_runner.py",
 )
-"""Files that take minutes: begun first, so that no other processor waits for one of them at the end."""
+"""Files that take minutes. They start first, so that no worker is left waiting for them at the end."""
 
 
 @pytest.hookimpl(trylast=True)
@@ -80,7 +80,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 class _ByFile(LoadFileScheduling):
-    """A file's tests go to one process; so do all that read the demonstration, which then is read once."""
+    """An xdist scheduler that groups tests by file, and keeps all tests that crawl the demo together."""
 
     def _split_scope(self, nodeid: str) -> str:
         file = super()._split_scope(nodeid)
@@ -94,8 +94,8 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log) -> LoadFileSchedulin
 
 @pytest.fixture(autouse=True)
 def a_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """There is one in every test, whichever ran before it in the process; what a test sets up ends with it."""
-    before = mailer._mailer  # a portal that a whole file shares has set its own up
+    """Give every test a mailer, and undo any change that the test makes to it."""
+    before = mailer._mailer  # A module-scoped portal may have set its own.
     if before is None:
         folder = tmp_path_factory.getbasetemp() / "outbox"
         mailer.configure(
@@ -110,26 +110,26 @@ def shared_data() -> Path:
     return SHARED_DATA
 
 
-# --- PostgreSQL: a cluster of our own in a temporary folder ---------------------------------------
+# --- Temporary PostgreSQL cluster ---
 
 
 THROW_AWAY = (
     "listen_addresses=", "max_connections=200", "fsync=off", "synchronous_commit=off", "full_page_writes=off",
     "wal_level=minimal", "max_wal_senders=0", "autovacuum=off",
 )  # fmt: skip
-"""Settings of a server whose databases nobody needs after the test: nothing is kept safe, nothing tidied up."""
+"""Settings for a disposable server: no durability and no vacuuming."""
 
 
 @pytest.fixture(scope="session")
 def postgres_cluster() -> Iterator[str]:
-    """The URL prefix of a throw-away cluster (``…/`` to be followed by a database's name)."""
+    """Start a temporary cluster and yield its URL, with ``%s`` in place of the database name."""
     initdb, server = postgres_program("initdb"), postgres_program("postgres")
     if initdb is None or server is None:
         pytest.skip(POSTGRES.missing)
-    user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root
+    user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root.
     folder = Path(
         tempfile.mkdtemp(prefix="rensho-pg-", dir=QUICK or "/tmp")
-    )  # a socket's path has at most 107 bytes
+    )  # A socket path is limited to 107 bytes.
     if user:
         shutil.chown(folder, user)
     data = folder / "data"
@@ -141,7 +141,7 @@ def postgres_cluster() -> Iterator[str]:
     )  # fmt: skip
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen(
-            [server, "-D", data, "-k", folder, *(part for one in THROW_AWAY for part in ("-c", one))],
+            [server, "-D", data, "-k", folder, *(part for setting in THROW_AWAY for part in ("-c", setting))],
             stdout=log, stderr=log, env=env, **run,
         )  # fmt: skip
     url = f"postgresql://rensho@/%s?host={folder}"
@@ -158,14 +158,14 @@ def postgres_cluster() -> Iterator[str]:
         yield url
     finally:
         engine.dispose()
-        process.send_signal(signal.SIGQUIT)  # at once: nothing of it is needed any more
+        process.send_signal(signal.SIGQUIT)  # Immediate shutdown: the data is not needed.
         process.wait(60)
         shutil.rmtree(folder, ignore_errors=True)
 
 
 @pytest.fixture(scope="session")
 def postgres_template(postgres_cluster: str) -> str:
-    """A database with all tables, to be copied."""
+    """Create a template database with all tables and return its name."""
     load_models()
     admin = sa.create_engine(postgres_cluster % "postgres", isolation_level="AUTOCOMMIT")
     with admin.connect() as connection:
@@ -193,7 +193,7 @@ def sqlite_template(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def postgres_admin(postgres_cluster: str) -> Iterator[sa.Connection]:
-    """By which databases are made and thrown away."""
+    """Yield a connection for creating and dropping databases."""
     engine = sa.create_engine(postgres_cluster % "postgres", isolation_level="AUTOCOMMIT")
     with engine.connect() as connection:
         yield connection
@@ -201,7 +201,7 @@ def postgres_admin(postgres_cluster: str) -> Iterator[sa.Connection]:
 
 
 def empty_postgres(request: pytest.FixtureRequest, name: str) -> str:
-    """The URL of a new database of this *name* that has no tables; it goes with the cluster."""
+    """Create a database without tables and return its URL. It is removed with the cluster."""
     request.getfixturevalue("postgres_admin").exec_driver_sql(f"CREATE DATABASE {name}")
     return str(request.getfixturevalue("postgres_cluster") % name)
 
@@ -221,7 +221,7 @@ def _postgres(request: pytest.FixtureRequest) -> db.Database:
 
 @pytest.fixture
 def sqlite_database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
-    """A fresh SQLite database, in use (`db.run`, `db.read`)."""
+    """Yield a new SQLite database, made current for `db.run` and `db.read`."""
     database = _sqlite(request)
     db.use(database)
     yield database
@@ -231,13 +231,13 @@ def sqlite_database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
 def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
-    """A fresh database of each kind in turn, in use (`db.run`, `db.read`)."""
+    """Yield a new database of each kind in turn, made current for `db.run` and `db.read`."""
     database = _sqlite(request) if request.param == "sqlite" else _postgres(request)
     db.use(database)
     yield database
     db.use(None)
     database.dispose()
-    if not database.is_sqlite:  # thousands of them would fill the disk
+    if not database.is_sqlite:  # Thousands of them would fill the disk.
         name = sa.make_url(database.url).database
         request.getfixturevalue("postgres_admin").exec_driver_sql(
             f"DROP DATABASE IF EXISTS {name} WITH (FORCE)"
@@ -247,31 +247,31 @@ def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
 ON_POSTGRES = pytest.mark.parametrize(
     "database", [pytest.param("postgres", marks=pytest.mark.postgres)], indirect=True
 )
-"""For a test whose `database` is PostgreSQL alone."""
+"""Marks a test whose `database` fixture is PostgreSQL only."""
 
 
 @pytest.fixture
 def app(tmp_path: Path, database: db.Database) -> Iterator[Flask]:
-    """The portal on a fresh database of each kind in turn."""
+    """Yield the application on a new database of each kind in turn."""
     from tests.application.small_app import small_app
 
-    with small_app(tmp_path, database) as made:
-        yield made
+    with small_app(tmp_path, database) as application:
+        yield application
 
 
 @pytest.fixture
 def forgetful(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every page asks for all that it needs, as just after a write."""
+    """Disable the query cache, so that pages run all their queries as they do after a write."""
     monkeypatch.setattr(db.Reading, "MOST", 0)
 
 
-# --- acts -----------------------------------------------------------------------------------------
+# --- Actors ---
 
 
 def make_act(
     *roles: Role, member_id: str | None = None, person_id: str | None = None, at: datetime | None = None, **kw
 ) -> Actor:
-    """An act of a freshly proven person with these roles."""
+    """Return an actor with these roles and a fresh step-up proof."""
     at = at or datetime.now(UTC)
     act = Actor(
         at=at, person_id=person_id or new_id(), person_name="試験 花子", member_id=member_id, roles=frozenset(roles),
@@ -282,5 +282,5 @@ def make_act(
 
 @pytest.fixture
 def staff() -> Actor:
-    """An act of somebody with every role of the association."""
+    """Return an actor with every staff role."""
     return make_act(Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)

@@ -1,4 +1,4 @@
-"""The whole application with the demonstration in it, made once for all tests of this folder."""
+"""Fixtures for application-wide tests: the full application with demo data, built once."""
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -25,18 +25,18 @@ from tests.support.sessions import begin, vouch
 
 @dataclass(frozen=True)
 class Installation:
-    """An application, and its database."""
+    """An application with its database and mailer."""
 
     app: Flask
     database: db.Database
     mailer: mailer.Mailer
     readings: dict[str, Reading] = field(default_factory=dict)
-    """By the name of a persona, all that it reaches."""
+    """Cached crawl results, by persona name."""
 
 
 @dataclass(frozen=True)
 class Persona:
-    """Somebody to look at pages as: a seat, or nobody."""
+    """A user to request pages as: a seat, or anonymous."""
 
     name: str
     person_id: str | None = None
@@ -46,11 +46,11 @@ class Persona:
 
 @pytest.fixture(scope="session")
 def installations() -> Iterator[dict[str, Installation]]:
-    """By state, those that were made. Pytest keeps one value of a fixture, and would make each again and again."""
-    made: dict[str, Installation] = {}
-    yield made
-    for one in made.values():
-        one.database.dispose()
+    """Cache installations by state. Pytest holds one value per fixture and would keep rebuilding them."""
+    cache: dict[str, Installation] = {}
+    yield cache
+    for entry in cache.values():
+        entry.database.dispose()
 
 
 @pytest.fixture(scope="session", params=["in the vote", "after the letter"])
@@ -59,10 +59,10 @@ def installation(
     installations: dict[str, Installation],
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Installation:
-    """The demonstration, as ``make run`` makes it; and the same after its letter is out and answered."""
+    """Return the demo as ``make run`` creates it, or after its letter has been issued and answered."""
     if request.param not in installations:
         installations[request.param] = _install(request.param, tmp_path_factory.mktemp("installation"))
-        mailer.configure(None)  # `app` sets it up for a test
+        mailer.configure(None)  # The `app` fixture configures it for each test.
     return installations[request.param]
 
 
@@ -71,7 +71,7 @@ def _install(state: str, folder: Path) -> Installation:
         data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40, demo=True
     )
     app = create_app(settings)
-    app.testing = True  # an unexpected error is raised, not turned into a page
+    app.testing = True  # Raise unexpected errors instead of rendering an error page.
     app.test_client_class = ProofingClient
     vouch(app)
     database = db.current()
@@ -84,7 +84,7 @@ def _install(state: str, folder: Path) -> Installation:
 
 @pytest.fixture
 def app(installation: Installation) -> Iterator[Flask]:
-    """The application, with its own database in use whatever other tests did."""
+    """Yield the application, with its own database and mailer made current."""
     db.use(installation.database)
     mailer.configure(installation.mailer)
     yield installation.app
@@ -99,41 +99,41 @@ WHERE seat.ended_at IS NULL ORDER BY seat.member_id IS NOT NULL, seat.id
 
 @pytest.fixture
 def personas(app: Flask, installation: Installation) -> Mapping[str, Persona]:
-    """Nobody, one of each kind of seat: ``anonymous``, ``staff`` (several), ``member``, ``other``."""
-    found = {"anonymous": Persona("anonymous")}
+    """Return the personas by name: ``anonymous``, ``staff`` (several), ``member`` and ``other``."""
+    by_name = {"anonymous": Persona("anonymous")}
     with installation.database.read.connect() as connection:
         rows = connection.execute(sa.text(_SEATS)).all()
     members: list[Persona] = []
     for seat_id, person_id, member_id in rows:
         if member_id is None:
-            name = f"staff {len(found)}"
-            found[name] = Persona(name, person_id, seat_id)
-        elif member_id not in {one.member_id for one in members}:
+            name = f"staff {len(by_name)}"
+            by_name[name] = Persona(name, person_id, seat_id)
+        elif member_id not in {persona.member_id for persona in members}:
             members.append(Persona("member", person_id, seat_id, member_id))
-    assert len(found) > 1, "the demonstration has nobody of the association"
+    assert len(by_name) > 1, "the demonstration has nobody of the association"
     assert len(members) > 1, "the demonstration has fewer than two members with people"
-    found["member"] = members[0]
-    found["other"] = Persona("other", members[1].person_id, members[1].seat_id, members[1].member_id)
-    return found
+    by_name["member"] = members[0]
+    by_name["other"] = Persona("other", members[1].person_id, members[1].seat_id, members[1].member_id)
+    return by_name
 
 
 @pytest.fixture
 def reading(installation: Installation, personas: Mapping[str, Persona]) -> Callable[[str], Reading]:
-    """All that the persona of a name reaches, with or without a link; read once, for every test that asks."""
+    """Return a function that crawls all pages a persona can reach, linked or not. Results are cached."""
 
     def read(name: str) -> Reading:
         if name not in installation.readings:
             client = sign_in(installation.app, personas[name])
             before = digests(installation)
-            found = installation.readings[name] = crawl(client, ["/", *parameterless(installation.app)])
-            found.changed = [table for table, now in digests(installation).items() if now != before[table]]
+            result = installation.readings[name] = crawl(client, ["/", *parameterless(installation.app)])
+            result.changed = [table for table, now in digests(installation).items() if now != before[table]]
         return installation.readings[name]
 
     return read
 
 
 def sign_in(app: Flask, persona: Persona) -> ProofingClient:
-    """A browser in which *persona* is signed in and acts from its seat."""
+    """Return a test client signed in as *persona*."""
     client: ProofingClient = app.test_client()
     if persona.person_id is not None:
         entered = begin(persona.person_id, persona.seat_id)
@@ -148,7 +148,7 @@ LEFT_OUT = {"throttle", "letter_editor"}
 
 
 def digests(installation: Installation) -> dict[str, str]:
-    """By table, a digest over all its rows, without what a GET may change."""
+    """Return a digest of each table's rows, excluding what a GET may change (invariant 9)."""
     result = {}
     with installation.database.read.connect() as connection:
         for table in Base.metadata.sorted_tables:

@@ -1,4 +1,4 @@
-"""Reading the portal as a visitor does: every page that a link leads to, within reason."""
+"""A crawler that follows the portal's links as a visitor would, up to a limit."""
 
 import re
 from collections import deque
@@ -15,14 +15,14 @@ from tests.support.tiers import SOAK
 _IDS = re.compile(r"[0-9a-f]{32}|[0-9]+|[A-Z]{2,6}-(?:R-)?[0-9]{4}-[0-9]{4}|(?<=/invitation/)[^/?]+")
 MOST = 400
 ALIKE = 4
-"""Of pages whose addresses differ in ids only, so many are read."""
+"""Number of pages to fetch among those whose URLs differ only in IDs."""
 
 
 class Alike:
-    """Tells which addresses are worth asking for: of those that differ in ids only, the first *most*.
+    """A URL filter that accepts only the first *most* of the URLs that differ only in IDs.
 
-    Of the orders and filters of a table, each is wanted once by itself, and of those that set the same things together
-    one. Without that a board's columns times its filters fill any walk, and keep it from other pages.
+    Each single sort order or filter of a table is accepted once, and so is each combination of parameter
+    names. Otherwise a board's columns times its filters would use up the whole crawl.
     """
 
     def __init__(self, most: int = ALIKE) -> None:
@@ -30,7 +30,7 @@ class Alike:
         self._seen: dict[tuple[str, ...], set[str]] = {}
 
     def takes(self, address: str) -> bool:
-        """Whether to ask for *address* (a path, perhaps with a query), which from then on counts."""
+        """Return True if *address* (a path and optional query) should be fetched, and record it."""
         path, _, query = _IDS.sub("*", address).partition("?")
         names = sorted({part.partition("=")[0] for part in query.split("&") if part})
         kind = (path, query) if len(names) == 1 else (path, *names)
@@ -42,7 +42,7 @@ class Alike:
 
 
 def parameterless(app: Flask) -> list[str]:
-    """The addresses of all GET routes that need nothing filled in."""
+    """Return the URLs of all GET routes that have no parameters."""
     return sorted(
         rule.rule for rule in app.url_map.iter_rules() if "GET" in (rule.methods or ()) and not rule.arguments
     )
@@ -50,12 +50,12 @@ def parameterless(app: Flask) -> list[str]:
 
 @dataclass
 class Reading:
-    """What somebody was answered, by address, and of the addresses that a page led to the first such page."""
+    """The responses of a crawl by URL, and for each linked URL the first page that linked to it."""
 
     answers: dict[str, TestResponse] = field(default_factory=dict)
     led_to: dict[str, str] = field(default_factory=dict)
     changed: list[str] | None = None
-    """The tables that were different afterwards, where somebody looked."""
+    """Tables that the crawl changed, or None if that was not checked."""
 
 
 def crawl(
@@ -65,9 +65,10 @@ def crawl(
     *,
     alike_pages: int = 2,
 ) -> Reading:
-    """Read *starts* and what they link to; *look* is shown each answer at once, while its page is still parsed.
+    """Fetch *starts* and the pages they link to. *look* gets each response while its parse is cached.
 
-    Of pages that are `Alike` it reads so many, in the soak `ALIKE`. Raises `Improper` at the end, with all that is wrong with all pages read.
+    Of similar pages, *alike_pages* are fetched (`MAX_SIMILAR_PAGES` in the soak). Raises `InvalidPage` at the
+    end, listing the problems of all pages.
     """
     improper: list[str] = []
     reading, alike, waiting = (
@@ -101,7 +102,7 @@ def crawl(
 
 
 def local(base: str, href: str) -> str:
-    """*href* on the page at *base*, as a path of the portal; empty if it leads elsewhere."""
+    """Resolve *href* against *base* to a path in the portal. Return an empty string if it is external."""
     parts = urlsplit(urljoin(f"http://localhost{base}", urldefrag(href).url))
     if parts.scheme != "http" or parts.netloc != "localhost":
         return ""

@@ -1,4 +1,4 @@
-"""The demonstration played to its end: carried, countersigned, issued, published, delivered, answered."""
+"""Run the demo campaign to its end: carried, countersigned, issued, published, delivered and answered."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -21,7 +21,7 @@ from portal.signoffs import service as signoffs
 
 
 def finish(app: Flask) -> None:
-    """Everybody who can approves; then staff, officer and worker do the rest."""
+    """Approve, countersign, issue and publish the demo's letter, and add its correspondence."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     letter_id, voters = countersigned()
     issue = scenario.issue(_staff(Role.case_manager), letter_id, house, worker)
@@ -31,7 +31,7 @@ def finish(app: Flask) -> None:
 
 
 def countersigned() -> tuple[str, list[Actor]]:
-    """Members approve until the quorum is there, and an officer signs; the letter's id, and all signatories."""
+    """Approve until the quorum is met, then countersign. Return the letter's ID and all signatories."""
     with db.current().read.connect() as connection:
         round_id, letter_id = connection.execute(
             sa.text("SELECT id, letter_id FROM round WHERE state = 'open'")
@@ -48,7 +48,7 @@ def countersigned() -> tuple[str, list[Actor]]:
 
 
 def _signatories() -> Iterator[Actor]:
-    """An act for each member's signatory."""
+    """Yield an actor for each member's signatory."""
     with db.current().read.connect() as connection:
         ids = connection.scalars(sa.text("SELECT id FROM member ORDER BY id")).all()
     for member_id in ids:
@@ -70,7 +70,7 @@ def _system() -> Actor:
 def _approve(act: Actor, round_id: str) -> None:
     try:
         scenario.approve(act, round_id)
-    except PortalError:  # this one is not on the roll, or has not given its works
+    except PortalError:  # Not on the roll, or has not submitted its works.
         return
 
 
@@ -78,7 +78,7 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
     staff = _staff(Role.case_manager)
     files = app.extensions["rensho-house"].files
     for channel in Channel:
-        made = db.run(
+        delivery = db.run(
             correspondence.prepare_delivery,
             staff,
             issue_id=issue_id,
@@ -88,22 +88,32 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
         )
         if channel is not Channel.agent:
             db.run(
-                correspondence.dispatch_delivery, staff, delivery_id=made.id, at=staff.at, tracking="123-456"
+                correspondence.dispatch_delivery,
+                staff,
+                delivery_id=delivery.id,
+                at=staff.at,
+                tracking="123-456",
             )
         if channel is Channel.courier:
             receipt = Attachment("受領書.pdf", files.put(b"receipt"))
-            db.run(correspondence.confirm_delivery, staff, delivery_id=made.id, at=staff.at, proof=receipt)
+            db.run(
+                correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
+            )
         if channel is Channel.email:
             db.run(
                 correspondence.fail_delivery,
                 staff,
-                delivery_id=made.id,
+                delivery_id=delivery.id,
                 at=staff.at,
                 note="Came back unopened.",
             )
     demands = db.read(correspondence.demands, staff, issue_id=issue_id)
     assessed = dict(
-        zip((one.number for one in demands), [Assessment.partly, *[Assessment.refused] * 9], strict=False)
+        zip(
+            (demand.number for demand in demands),
+            [Assessment.partly, *[Assessment.refused] * 9],
+            strict=False,
+        )
     )
     db.run(
         correspondence.record_response, staff, issue_id=issue_id, received_at=staff.at, from_text="The addressee",
@@ -120,5 +130,8 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
     )
     db.run(correspondence.forward_inquiry, staff, inquiry_id=raised.id)
     db.run(mandates.place_mandate, member, campaign_id=campaign_id, given=True)
-    slip = {"en": "Exhibit 2 was captured a day later.", "ja": "証拠2の取得日は、正しくはその翌日です。"}
-    db.run(supplements.enter, staff, issue_id=issue_id, kind="correction", text=slip)
+    correction = {
+        "en": "Exhibit 2 was captured a day later.",
+        "ja": "証拠2の取得日は、正しくはその翌日です。",
+    }
+    db.run(supplements.enter, staff, issue_id=issue_id, kind="correction", text=correction)

@@ -1,6 +1,6 @@
-"""What holds for every page: valid HTML, one h1, labels, no script or style in it (DESIGN §6.10).
+"""Checks for every page: valid HTML, one h1, labelled controls, and no inline script or style.
 
-`page` proofs one; `ProofingClient` proofs whatever HTML a test fetches, whether it asks or not.
+`page` validates one page. `ValidatingClient` validates all HTML that a test fetches.
 """
 
 import re
@@ -19,12 +19,12 @@ _NO_LABEL = {"hidden", "submit", "button", "image", "reset"}
 _REFERENCES = ("aria-describedby", "aria-labelledby", "aria-controls")
 
 
-class Improper(AssertionError):  # noqa: N818 - it reads as what the page is
-    """A page is not as every page must be; lists all that is wrong with it."""
+class Improper(AssertionError):  # noqa: N818 - a failed assertion
+    """A page failed validation. The message lists all of its problems."""
 
 
 def page(html: str, where: str = "") -> Element:
-    """The parsed page (elements without namespace). Raises `Improper` with everything that is wrong."""
+    """Validate a page and return it parsed, without namespaces. Raises `InvalidPage`."""
     root, wrong = _proofed(html)
     if wrong:
         raise Improper(f"{where or 'page'}:\n  " + "\n  ".join(wrong))
@@ -33,7 +33,7 @@ def page(html: str, where: str = "") -> Element:
 
 @lru_cache(maxsize=8)
 def _proofed(html: str) -> tuple[Element, tuple[str, ...]]:
-    """Remembered, because the client proofs a page, then the crawl reads its links, then the test its words."""
+    """Parse and validate a page. Cached, because the client, the crawler and the test each need it."""
     parser = html5lib.HTMLParser(namespaceHTMLElements=False)
     root: Element = parser.parse(html)
     wrong = [_parse_error(html, error) for error in parser.errors]
@@ -59,7 +59,7 @@ def _whole(root: Element) -> Iterator[str]:
         " –"
     ):
         yield "the title is empty"
-    headings = [text_of(one) for one in root.iter("h1")]
+    headings = [text_of(element) for element in root.iter("h1")]
     if len(headings) != 1 or not headings[0]:
         yield f"h1: {headings}"
     title = root.find("head/title")
@@ -70,23 +70,23 @@ def _whole(root: Element) -> Iterator[str]:
 
 
 def _ids(root: Element) -> Iterator[str]:
-    count = Counter(one.get("id") for one in root.iter() if one.get("id") is not None)
+    count = Counter(element.get("id") for element in root.iter() if element.get("id") is not None)
     yield from (f"id {key!r} stands {n} times" for key, n in count.items() if n > 1 or not key)
 
 
 def _inline(root: Element) -> Iterator[str]:
-    for one in root.iter():
-        if not isinstance(one.tag, str):
-            continue  # a comment
-        if one.tag == "style" or (one.tag == "script" and not one.get("src")):
-            yield f"inline {one.tag}"
-        for key, value in one.attrib.items():
+    for element in root.iter():
+        if not isinstance(element.tag, str):
+            continue  # An HTML comment.
+        if element.tag == "style" or (element.tag == "script" and not element.get("src")):
+            yield f"inline {element.tag}"
+        for key, value in element.attrib.items():
             if key == "style" or key.startswith("on"):
-                yield f"attribute {key} on {one.tag}"
+                yield f"attribute {key} on {element.tag}"
             if key in {"href", "src", "action", "formaction"} and value.strip().lower().startswith(
                 "javascript:"
             ):
-                yield f"javascript: in {key} of {one.tag}"
+                yield f"javascript: in {key} of {element.tag}"
 
 
 def _forms(root: Element) -> Iterator[str]:
@@ -94,56 +94,69 @@ def _forms(root: Element) -> Iterator[str]:
         if form.get("method", "get").lower() != "post":
             continue
         tokens = [
-            one.get("value") for one in form.iter("input") if one.get("name", "").endswith("csrf_token")
+            element.get("value")
+            for element in form.iter("input")
+            if element.get("name", "").endswith("csrf_token")
         ]
         if len(tokens) != 1 or not tokens[0]:
             yield f"form {form.get('action')!r} has {len(tokens)} CSRF tokens"
-        files = [one for one in form.iter("input") if one.get("type") == "file"]
+        files = [element for element in form.iter("input") if element.get("type") == "file"]
         if files and form.get("enctype") != "multipart/form-data":
             yield f"form {form.get('action')!r} takes a file and is not multipart"
 
 
 def _labels(root: Element) -> Iterator[str]:
-    labelled = {one.get("for") for one in root.iter("label")}
+    labelled = {element.get("for") for element in root.iter("label")}
     inside = {child for label in root.iter("label") for child in label.iter()}
-    for one in root.iter():
-        if one.tag not in {"input", "select", "textarea"} or one.get("type", "text") in _NO_LABEL:
+    for element in root.iter():
+        if element.tag not in {"input", "select", "textarea"} or element.get("type", "text") in _NO_LABEL:
             continue
-        if one.get("aria-label") or one.get("aria-labelledby") or one in inside:
+        if element.get("aria-label") or element.get("aria-labelledby") or element in inside:
             continue
-        if one.get("id") is None or one.get("id") not in labelled:
-            yield f"{one.tag} {one.get('name')!r} has no label"
-    for one in root.iter("button"):
-        if not text_of(one) and not one.get("aria-label"):
+        if element.get("id") is None or element.get("id") not in labelled:
+            yield f"{element.tag} {element.get('name')!r} has no label"
+    for element in root.iter("button"):
+        if not text_of(element) and not element.get("aria-label"):
             yield "a button says nothing"
-    for one in root.iter("a"):
-        pictured = any(image.get("alt") for image in one.iter("img"))
-        if one.get("href") is not None and not text_of(one) and not one.get("aria-label") and not pictured:
-            yield f"a link says nothing: {one.get('href')!r}"
+    for element in root.iter("a"):
+        pictured = any(image.get("alt") for image in element.iter("img"))
+        if (
+            element.get("href") is not None
+            and not text_of(element)
+            and not element.get("aria-label")
+            and not pictured
+        ):
+            yield f"a link says nothing: {element.get('href')!r}"
 
 
 def _references(root: Element) -> Iterator[str]:
-    ids = {one.get("id") for one in root.iter()}
-    for one in root.iter():
-        if not isinstance(one.tag, str):
+    ids = {element.get("id") for element in root.iter()}
+    for element in root.iter():
+        if not isinstance(element.tag, str):
             continue
         for key in _REFERENCES:
             yield from (
-                f"{key} points to no {name!r}" for name in one.get(key, "").split() if name not in ids
+                f"{key} points to no {name!r}" for name in element.get(key, "").split() if name not in ids
             )
-        if one.tag == "label" and one.get("for") is not None and one.get("for") not in ids:
-            yield f"a label is for no {one.get('for')!r}"
-        if one.tag == "a" and (one.get("href") or "").startswith("#") and one.get("href", "")[1:] not in ids:
-            yield f"a link leads to no {one.get('href')!r}"
+        if element.tag == "label" and element.get("for") is not None and element.get("for") not in ids:
+            yield f"a label is for no {element.get('for')!r}"
+        if (
+            element.tag == "a"
+            and (element.get("href") or "").startswith("#")
+            and element.get("href", "")[1:] not in ids
+        ):
+            yield f"a link leads to no {element.get('href')!r}"
 
 
 def _pictures(root: Element) -> Iterator[str]:
-    yield from (f"img {one.get('src')!r} has no alt" for one in root.iter("img") if one.get("alt") is None)
+    yield from (
+        f"img {element.get('src')!r} has no alt" for element in root.iter("img") if element.get("alt") is None
+    )
 
 
 def links(root: Element) -> list[str]:
-    """The addresses that a page's links lead to, in order."""
-    return [one.get("href", "") for one in root.iter("a") if one.get("href")]
+    """Return the targets of a page's links, in order."""
+    return [element.get("href", "") for element in root.iter("a") if element.get("href")]
 
 
 _VALID_PAGES: set[bytes] = set()
@@ -159,7 +172,7 @@ def _fingerprint(html: str) -> bytes:
 
 
 class ProofingClient(FlaskClient):
-    """A test client that proofs every page it gets."""
+    """A test client that validates every HTML response."""
 
     def open(self, *args: Any, **kw: Any) -> TestResponse:
         response = super().open(*args, **kw)

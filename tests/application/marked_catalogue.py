@@ -1,8 +1,8 @@
-"""Whether everything that a person reads went through the catalogue.
+"""Pseudo-localisation, to find user-visible text that bypasses the translation catalogue.
 
-With `marking`, every translated text comes out between 〖 and 〗, which the typefaces of the letters have too. What stands outside of these marks on a page
-or in a mail must then be data: a name, a reference, a digest, what somebody typed. `Corpus` knows the data
-of an installation, and `unmarked` lists what is neither.
+Under `mark_translations`, every translated text is wrapped in 〖 and 〗, which the letter fonts also have.
+Anything outside the marks on a page or in an email must be data, such as a name, reference, digest or user
+input. `Corpus` holds an installation's data, and `find_untranslated` lists what is neither.
 """
 
 import gettext
@@ -40,10 +40,10 @@ SAME_EVERYWHERE = (
 )
 _WORD = re.compile(r"[^\W\d_]{2,}")
 _MACHINE = re.compile(
-    r"(?<=.) (?:御中|様)(?!\w)|"  # a name as it is addressed in a Japanese letter, whatever the page's language
+    r"(?<=.) (?:御中|様)(?!\w)|"  # Honorifics in a Japanese letter, whatever the page's language.
     r"https?://\S+|[\w.+-]+@[\w.-]+|(?:sha256:)?[0-9a-f]{8,64}…?|[A-Z]{2,6}-(?:R-)?\d{4}-\d{4}"
-    r"|[\w.-]+:\d+/[\w/]*|[A-Za-z0-9+/]{40,}=*"  # a log's origin, a key
-    r"|(?-i:\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b)|\d+月\d+日"  # a day in a picture
+    r"|[\w.-]+:\d+/[\w/]*|[A-Za-z0-9+/]{40,}=*"  # A log origin, a key.
+    r"|(?-i:\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b)|\d+月\d+日"  # A date in a chart.
     r"|[\w-]+\.(?:pdf|json|csv|xlsx|png|mp4|txt|eml|toml|bin)|\b[\w.-]+\.example\b|(?<![\w/])/[\w/<>.{}-]+",
     re.IGNORECASE,
 )
@@ -51,7 +51,7 @@ _CODE = re.compile(r"[a-z][a-z_:/.-]*")
 
 
 class Marks(gettext.NullTranslations):
-    """A catalogue in which every text is there, between marks."""
+    """A catalogue that translates every message by wrapping it in marks."""
 
     def gettext(self, message: str) -> str:
         return f"{OPEN}{message}{CLOSE}" if message else message
@@ -59,17 +59,17 @@ class Marks(gettext.NullTranslations):
     def ngettext(self, msgid1: str, msgid2: str, n: int) -> str:
         return self.gettext(msgid1 if n == 1 else msgid2)
 
-    ugettext, ungettext = gettext, ngettext  # as Flask-Babel calls them
+    ugettext, ungettext = gettext, ngettext  # The names that Flask-Babel calls.
 
 
 @contextmanager
 def marking() -> Iterator[None]:
-    """Every text of the portal's own is marked, in whatever language."""
+    """Mark every translated message, in any language."""
     marks = Marks()
     with (
         patch.object(messages, "catalogue", lambda _language: marks),
         patch.object(flask_babel.Domain, "get_translations", lambda _self: marks),
-        # What a letter says in its own languages, whatever the page's, is written in both in one place.
+        # These build the letter's own text in both languages, without the catalogue.
         patch.object(coalition, "_english", _between_marks(coalition._english)),
         patch.object(coalition, "_japanese", _between_marks(coalition._japanese)),
     ):
@@ -77,41 +77,41 @@ def marking() -> Iterator[None]:
 
 
 def _between_marks(say: Callable[..., list[str]]) -> Callable[..., list[str]]:
-    return lambda *given: [f"{OPEN}{one}{CLOSE}" for one in say(*given)]
+    return lambda *given: [f"{OPEN}{text}{CLOSE}" for text in say(*given)]
 
 
 class Corpus:
-    """What the installation holds that is nobody's translation: names, titles, texts, as they were given."""
+    """The installation's untranslated data: names, titles and texts as they were entered."""
 
     def __init__(self, database: db.Database, outbox: Path) -> None:
-        found: set[str] = set()
+        values: set[str] = set()
         with database.read.connect() as connection:
             for table in Base.metadata.tables.values():
-                columns = [one for one in table.columns if not isinstance(one.type, sa.Enum)]
+                columns = [column for column in table.columns if not isinstance(column.type, sa.Enum)]
                 for row in connection.execute(sa.select(*columns)):
                     for column, value in zip(columns, row, strict=True):
-                        found.update([value] if column.name == "slug" and value else _leaves(value))
-        for path in outbox.glob("*.eml"):  # mail that was written before, and is read in the inbox
+                        values.update([value] if column.name == "slug" and value else _leaves(value))
+        for path in outbox.glob("*.eml"):  # Earlier mail, which the inbox page displays.
             mail = BytesParser(policy=policy.default).parsebytes(path.read_bytes())
-            body = mail.get_body(("plain",))  # type: ignore[attr-defined]  # an EmailMessage, by its policy
-            found.update(_leaves([str(mail["Subject"]), body.get_content()]))
+            body = mail.get_body(("plain",))  # type: ignore[attr-defined]  # the policy makes it an EmailMessage
+            values.update(_leaves([str(mail["Subject"]), body.get_content()]))
         for path in (ROOT / "portal").rglob("*.toml"):
-            found.update(_leaves(tomllib.loads(path.read_text(encoding="utf-8"))))
+            values.update(_leaves(tomllib.loads(path.read_text(encoding="utf-8"))))
         for clause in library():
-            found.update(_leaves([*clause.text.values(), *clause.keep.values()]))  # each as one line
-            found.update(words for some in clause.keep.values() for words in some)
+            values.update(_leaves([*clause.text.values(), *clause.keep.values()]))  # Each as one line.
+            values.update(words for some in clause.keep.values() for words in some)
         for tag in ("en", "ja"):
-            found.update(dates.locale_of(tag).territories.values())
-            found.update(str(name) for name in Locale.parse(tag).languages.values())
-        found.update(dates.zones())
-        self._known = frozenset(found)
-        self._words = sorted((one for one in found if len(one) > 1), key=len, reverse=True)
+            values.update(dates.locale_of(tag).territories.values())
+            values.update(str(name) for name in Locale.parse(tag).languages.values())
+        values.update(dates.zones())
+        self._known = frozenset(values)
+        self._words = sorted((text for text in values if len(text) > 1), key=len, reverse=True)
         self._whole = "\n".join(self._words)
 
         self._told: dict[str, str] = {}
 
     def rest(self, text: str) -> str:
-        """*text* without what is data; empty if no word is left. The same names stand on many pages."""
+        """Return *text* without known data, or an empty string if no word is left. Results are cached."""
         text = _flat(text)
         if not _WORD.search(text):
             return ""
@@ -122,11 +122,9 @@ class Corpus:
     def _without_data(self, text: str) -> str:
         if text in self._known or (len(text) > 20 and text in self._whole):
             return ""
-        if (
-            text.endswith("…") and f"\n{text[:-1].rstrip()}" in self._whole
-        ):  # the beginning of data, in a picture
+        if text.endswith("…") and f"\n{text[:-1].rstrip()}" in self._whole:  # Data truncated in a chart.
             return ""
-        for words in self._words:  # whole lines of data first, for they may hold a reference or an address
+        for words in self._words:  # Long strings first: they may contain a reference or URL.
             if len(words) < 12:
                 break
             if words in text:
@@ -145,21 +143,21 @@ def _flat(text: str) -> str:
 
 
 def _leaves(value: Any) -> Iterator[str]:
-    """Every text in *value*, whole and by line; words that are codes of the program are none."""
+    """Yield every string in *value*, whole and by line, skipping internal codes."""
     if isinstance(value, dict):
-        for key, one in value.items():
-            yield from _leaves(one)
+        for key, item in value.items():
+            yield from _leaves(item)
             if not _CODE.fullmatch(str(key)):
                 yield from _leaves(key)
     elif isinstance(value, (list, tuple)):
-        for one in value:
-            yield from _leaves(one)
+        for item in value:
+            yield from _leaves(item)
     elif isinstance(value, str) and not _CODE.fullmatch(value):
         yield from (_flat(part) for part in (value, *value.splitlines()) if part.strip())
 
 
 def outside_marks(text: str, depth: int = 0) -> tuple[str, int]:
-    """What of *text* stands outside of marks, and how many marks are open after it."""
+    """Return the text outside marks, and the number of marks still open at its end."""
     kept = []
     for char in text:
         if char == OPEN:
@@ -173,8 +171,8 @@ def outside_marks(text: str, depth: int = 0) -> tuple[str, int]:
 
 
 def unmarked(root: Element, corpus: Corpus) -> list[str]:
-    """The texts of a page, seen or read aloud, that are neither translated nor data."""
-    found, depth, own = [], 0, root.get("lang", "")
+    """Return a page's visible or accessible texts that are neither translated nor data."""
+    untranslated, depth, own = [], 0, root.get("lang", "")
 
     def walk(element: Element, silent: bool) -> Iterator[str]:
         nonlocal depth
@@ -183,28 +181,28 @@ def unmarked(root: Element, corpus: Corpus) -> list[str]:
         silent = silent or element.tag in SILENT or element.get("lang", own) != own
         silent = (
             silent or element.get("class") == "word"
-        )  # of the glossary, which is written in each language
+        )  # Glossary terms, which are written in each language.
         spoken = [element.get(name, "") for name in SPOKEN]
         if element.tag == "input" and element.get("type") in {"submit", "button", "reset"}:
             spoken.append(element.get("value", ""))
         yield from (outside_marks(text)[0] for text in spoken if not silent)
-        kept, depth = outside_marks(element.text or "", depth)
+        outside, depth = outside_marks(element.text or "", depth)
         if not silent:
-            yield kept
+            yield outside
         for child in element:
             yield from walk(child, silent)
-            kept, depth = outside_marks(child.tail or "", depth)
+            outside, depth = outside_marks(child.tail or "", depth)
             if not silent:
-                yield kept
+                yield outside
 
     for text in walk(root, silent=False):
         rest = corpus.rest(text)
         if rest:
-            found.append(rest.strip())
-    return found
+            untranslated.append(rest.strip())
+    return untranslated
 
 
 def unmarked_text(text: str, corpus: Corpus) -> list[str]:
-    """The same of a plain text, line by line."""
+    """Return the parts of a plain text that are neither translated nor data, line by line."""
     kept, _ = outside_marks(text)
     return [rest.strip() for line in kept.splitlines() if (rest := corpus.rest(line))]

@@ -1,4 +1,4 @@
-"""Rows for tests of one room that need others' rows to exist, whatever is in them."""
+"""Insert placeholder rows, for tests that need another package's rows to exist."""
 
 from collections.abc import Mapping
 from datetime import UTC, date, datetime
@@ -12,18 +12,18 @@ from portal.db import Base, Instant, Json
 
 
 def insert(session: Session, table: str, **values: Any) -> Mapping[str, Any]:
-    """Insert a row of *table* with *values*; what else it must have is made up, rows it refers to too.
+    """Insert a row with *values* and return it, generating required columns and referenced rows.
 
-    Returns the row. A row of this primary key that is there already is left and returned.
+    If a row with this primary key exists, it is returned unchanged.
     """
     columns = Base.metadata.tables[table].columns
     row = dict(values)
     for key in Base.metadata.tables[table].foreign_key_constraints:
         if (
             len(key.columns) > 1 and not set(key.column_keys) & row.keys()
-        ):  # one row has to answer to them all
-            whole = insert(session, key.referred_table.name)
-            row |= {one.parent.name: whole[one.column.name] for one in key.elements}
+        ):  # A composite key must refer to a single row.
+            referenced = insert(session, key.referred_table.name)
+            row |= {element.parent.name: referenced[element.column.name] for element in key.elements}
     for column in columns:
         if (
             column.name in row
@@ -45,8 +45,8 @@ def insert(session: Session, table: str, **values: Any) -> Mapping[str, Any]:
 
 def _existing(session: Session, columns: Any, row: Mapping[str, Any]) -> Mapping[str, Any] | None:
     where = [column == row[column.name] for column in columns if column.primary_key and column.name in row]
-    found = session.execute(sa.select(*columns).where(*where)).mappings().first()
-    return dict(found) if found else None
+    match = session.execute(sa.select(*columns).where(*where)).mappings().first()
+    return dict(match) if match else None
 
 
 def _made_up(column: "sa.Column[Any]") -> Any:

@@ -1,4 +1,4 @@
-"""The whole application on an empty database, for tests of one room's pages; quicker than the demonstration."""
+"""The full application on an empty database, for testing one package's pages. Faster than the demo."""
 
 import re
 import shutil
@@ -24,7 +24,7 @@ from tests.support.sessions import client_for, vouch
 
 @contextmanager
 def small_app(folder: Path, on: db.Database | Path, **settings) -> Iterator[Flask]:
-    """An application *on* a database, or on a copy of an SQLite file, which is in use; every page is proofed."""
+    """Yield an application on a database, or on a copy of an SQLite file. Every page is validated."""
     if isinstance(on, Path):
         on = db.Database(f"sqlite:///{shutil.copyfile(on, folder / 'rensho.db')}")
     app = create_app(Settings(data_dir=folder, database_url=on.url, secret_key="s" * 40, **settings))
@@ -39,7 +39,7 @@ def small_app(folder: Path, on: db.Database | Path, **settings) -> Iterator[Flas
 
 
 def seated(app: Flask, act: Actor) -> ProofingClient:
-    """A browser in which the person of *act* (a row that exists) has just signed in, acting as it does."""
+    """Create a seat with the roles of *act* for its existing user, and return a signed-in client."""
     seat_id = new_id()
     roles = sorted(role.value for role in act.roles)
     now = datetime.now(UTC)
@@ -66,7 +66,7 @@ def seated(app: Flask, act: Actor) -> ProofingClient:
 
 
 def client_of(app: Flask, act: Actor) -> ProofingClient:
-    """A browser in which the person of *act* has just signed in, acting from the seat that is there already."""
+    """Return a client signed in as the user of *act*, in their existing seat."""
     now = system_actor(datetime.now(UTC))
     mine = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
     seat_id = db.read(lambda session, _act: session.scalar(mine, {"person": act.person_id}), now)
@@ -75,7 +75,7 @@ def client_of(app: Flask, act: Actor) -> ProofingClient:
 
 
 def submit(client: ProofingClient, address: str, *, on: str | None = None, **fields):
-    """POST *fields* to *address* with the form token of the page *on* (default: the same address)."""
+    """POST *fields* to *address* with the CSRF token from the page *on* (default: the same URL)."""
     html = client.get(on or address).text
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', html)
     assert token is not None, f"no form on {on or address}"

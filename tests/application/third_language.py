@@ -1,6 +1,6 @@
-"""Run in a copy of the portal in which catalogues were put: what it speaks, as JSON.
+"""Report as JSON how a copy of the portal with extra catalogues renders each language.
 
-``python -m tests.application.third_language FOLDER`` with the copy as working directory.
+Run ``python -m tests.application.third_language FOLDER`` with the copy as the working directory.
 """
 
 import json

@@ -1,4 +1,4 @@
-"""``make access``: `docs/access.md`, who may do what, one row a route, from the one `POLICY` and the routes."""
+"""``make access``: generate docs/access.md, with one row per route, from `POLICY` and the URL map."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from portal.web.access import access_of
 PAGE: Final = ROOT / "docs" / "access.md"
 _LANGUAGE: Final = "en"
 
-BY_TOKEN: Final = frozenset(f"v1.{name}" for name, one in OPERATIONS.items() if one.scope)
-"""Routes that refuse every browser (tests/api/auth/test_tokens.py)."""
+BY_TOKEN: Final = frozenset(f"v1.{name}" for name, operation in OPERATIONS.items() if operation.scope)
+"""Routes that reject browser sessions (tests/api/auth/test_tokens.py)."""
 
 WHY_PUBLIC: Final[Mapping[str, str]] = {
     **{
-        f"v1.{name}": f"needs a token with `{one.scope}`, not a session; then its seat's roles decide"
-        for name, one in OPERATIONS.items()
-        if one.scope
+        f"v1.{name}": f"needs a token with `{operation.scope}`, not a session; then its seat's roles decide"
+        for name, operation in OPERATIONS.items()
+        if operation.scope
     },
     "api.docs": "says what programs may ask",
     "api.feed": "calendar programs cannot sign in; the address holds a secret of one seat",
@@ -85,12 +85,12 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "static": "files of the pages",
     "styleguide.styleguide": "while the demonstration runs; else there is no such page",
 }
-"""Why a route is open to whoever is not signed in. A test fails on a public route that is not here."""
+"""Why each public route needs no sign-in. A test fails for a public route that is not listed."""
 
 
 @dataclass(frozen=True)
 class Route:
-    """A route and one of its methods; *access* is a permission, ``public`` for everybody."""
+    """A route and one of its methods. *access* is a permission, or ``public``."""
 
     endpoint: str
     method: str
@@ -99,7 +99,7 @@ class Route:
 
 
 def _roles(roles: frozenset[Role]) -> str:
-    """The roles in words as few as they can be said in."""
+    """Describe a set of roles in as few words as possible."""
     parts = []
     for group, name in ((MEMBERS, "every role of a member"), (STAFF, "every role of the association")):
         held = [role.value.replace("_", " ") for role in group if role in roles]
@@ -119,11 +119,11 @@ def _table(rows: Iterable[Iterable[str]]) -> list[str]:
 
 def _room(routes: Iterable[Route]) -> list[str]:
     lines = _table([["what", "method", "address", "permission", "roles", "proof"], ["---"] * 6])
-    for one in routes:
-        permission = Permission(one.access)
+    for route in routes:
+        permission = Permission(route.access)
         words = POWERS[permission].render(_LANGUAGE)
         lines += _table(
-            [[words, one.method, f"`{one.address}`", f"`{permission.value}`", _roles(POLICY[permission].roles), _fresh(permission)]]
+            [[words, route.method, f"`{route.address}`", f"`{permission.value}`", _roles(POLICY[permission].roles), _fresh(permission)]]
         )  # fmt: skip
     return lines
 
@@ -158,23 +158,25 @@ signs, how a name is printed) is taken from no form. What was submitted, signed,
 
 
 def document(routes: Iterable[Route]) -> str:
-    """The whole page, in Markdown."""
-    routes = sorted(routes, key=lambda one: (one.address, one.method))
-    permitted = [one for one in routes if one.access != "public"]
+    """Return the Markdown page for *routes*."""
+    routes = sorted(routes, key=lambda route: (route.address, route.method))
+    permitted = [route for route in routes if route.access != "public"]
     order = list(ROOMS)
-    permitted.sort(key=lambda one: order.index(one.access.split(":")[0]))
+    permitted.sort(key=lambda route: order.index(route.access.split(":")[0]))
     lines = [HEAD]
-    for room, group in groupby(permitted, key=lambda one: one.access.split(":")[0]):
-        lines += [f"## {ROOMS[room].render(_LANGUAGE)}", "", *_room(group), ""]
+    for area, group in groupby(permitted, key=lambda route: route.access.split(":")[0]):
+        lines += [f"## {ROOMS[area].render(_LANGUAGE)}", "", *_room(group), ""]
     lines += ["## For everybody", "", *_table([["method", "address", "why"], ["---"] * 3])]
     lines += _table(
-        [one.method, f"`{one.address}`", WHY_PUBLIC[one.endpoint]] for one in routes if one.access == "public"
+        [route.method, f"`{route.address}`", WHY_PUBLIC[route.endpoint]]
+        for route in routes
+        if route.access == "public"
     )
     return "\n".join([*lines, ""])
 
 
 def routes(app: Flask) -> list[Route]:
-    """Every route with each of its methods; HEAD and OPTIONS are as GET."""
+    """Return every route with each of its methods, except HEAD and OPTIONS."""
     with app.app_context():
         return [
             Route(rule.endpoint, method, rule.rule, str(access_of(rule.endpoint)))
@@ -184,7 +186,7 @@ def routes(app: Flask) -> list[Route]:
 
 
 def written(app: Flask) -> str:
-    """The page as it should be."""
+    """Return the expected content of the page for *app*."""
     return document(routes(app))
 
 

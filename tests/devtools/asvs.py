@@ -1,8 +1,9 @@
-"""``make asvs``: what of OWASP ASVS 5.0, levels 1 and 2, is shown by tests, documented, not applicable or untested.
+"""``make asvs``: report the status of each requirement of OWASP ASVS 5.0, levels 1 and 2.
 
-What no test shows is said in `docs/asvs.toml`, by the requirements' numbers and in words of our own; the
-requirements' texts are in the standard (CC BY-SA 4.0), of which ``ASVS=`` names a copy. A test says what it shows with
-``@pytest.mark.asvs("6.2.1")``. Where a JUnit file of a run is given, a test counts only if it passed in that run.
+A requirement is tested, documented, not applicable or untested. Tests declare what they cover with
+``@pytest.mark.asvs("6.2.1")``; given a JUnit file, a test counts only if it passed in that run. The other
+requirements are listed by number in docs/asvs.toml, in our own words. The official texts (CC BY-SA 4.0) are
+read from the copy of the standard that ``ASVS=`` names.
 """
 
 from __future__ import annotations
@@ -24,14 +25,14 @@ from portal.config import ROOT
 
 STATEMENTS: Final = ROOT / "docs" / "asvs.toml"
 NUMBER: Final = 253
-"""How many requirements levels 1 and 2 have."""
+"""Number of requirements in levels 1 and 2."""
 MUST_BE_TESTED: Final = ("6.", "7.", "8.", "10.5.")
 ORDER: Final = ("pass", "documented", "not applicable", "untested")
 
 
 @dataclass(frozen=True)
 class Found:
-    """What is known of one requirement: its status, and the tests, the place or the reason."""
+    """The status of one requirement, with its tests, documentation link or reason."""
 
     number: str
     status: str
@@ -40,7 +41,7 @@ class Found:
 
 @dataclass(frozen=True)
 class Statements:
-    """`docs/asvs.toml`: chapters with their numbers, and what is said of those that no test shows."""
+    """The content of docs/asvs.toml: chapters, and statements on requirements that have no test."""
 
     chapters: Mapping[str, str]
     numbers: tuple[str, ...]
@@ -51,41 +52,54 @@ class Statements:
 
 
 def statements(path: Path = STATEMENTS) -> Statements:
-    """The reviewed file. Raises `ValueError` where it contradicts itself, or names a place that is not there."""
+    """Load the statements. Raises `ValueError` for a contradiction or a broken link."""
     read = tomllib.loads(path.read_text(encoding="utf-8"))
-    chapters = {key: str(one["name"]) for key, one in read["chapter"].items()}
-    numbers = tuple(number for one in read["chapter"].values() for number in one["requirements"].split())
-    said = Statements(
+    chapters = {key: str(chapter["name"]) for key, chapter in read["chapter"].items()}
+    numbers = tuple(
+        number for chapter in read["chapter"].values() for number in chapter["requirements"].split()
+    )
+    loaded = Statements(
         chapters, numbers, read["documented"], read["not_applicable"], read["untested"], read.get("also", {})
     )
-    given = [*said.documented, *said.not_applicable, *said.untested]
-    wrong = [f"{one} is said twice" for one in {one for one in given if given.count(one) > 1}]
-    wrong += [f"{one} is no requirement of levels 1 and 2" for one in given if one not in numbers]
-    wrong += [f"{one}: there is no {place}" for one, place in said.documented.items() if not exists(place)]
+    given = [*loaded.documented, *loaded.not_applicable, *loaded.untested]
+    wrong = [
+        f"{requirement} is said twice"
+        for requirement in {requirement for requirement in given if given.count(requirement) > 1}
+    ]
+    wrong += [
+        f"{requirement} is no requirement of levels 1 and 2"
+        for requirement in given
+        if requirement not in numbers
+    ]
+    wrong += [
+        f"{requirement}: there is no {place}"
+        for requirement, place in loaded.documented.items()
+        if not exists(place)
+    ]
     if wrong:
         raise ValueError("; ".join(sorted(wrong)))
-    return said
+    return loaded
 
 
 @cache
 def exists(place: str) -> bool:
-    """Whether a place (``docs/log.md#what-an-entry-shows``) is there, with its heading."""
+    """Return True if a link such as ``docs/log.md#some-heading`` points to an existing file and heading."""
     name, _, heading = place.partition("#")
     path = ROOT / name
     return path.is_file() and (not heading or heading in _headings(path.read_text(encoding="utf-8")))
 
 
 def _headings(text: str) -> set[str]:
-    """The anchors that a reader of Markdown makes of the headings of *text*."""
+    """Return the anchors that a Markdown renderer generates for the headings in *text*."""
     titles = re.findall(r"^#+ +(.+?) *$", text, re.MULTILINE)
     return {re.sub(r" ", "-", re.sub(r"[^\w\- ]", "", title.lower())) for title in titles}
 
 
-# --- tests ----------------------------------------------------------------------------------------
+# --- Test markers ---
 
 
 def marked(folder: Path = ROOT / "tests") -> Iterator[tuple[str, str, str]]:
-    """Of every test with a marker: a requirement's number, the file's path, the name (or the class's)."""
+    """Yield ``(requirement, path, test or class name)`` for every ``asvs`` marker."""
     for path in sorted(folder.rglob("*.py")):
         if "node_modules" in path.parts:
             continue
@@ -99,21 +113,25 @@ def marked(folder: Path = ROOT / "tests") -> Iterator[tuple[str, str, str]]:
                 for decorator in node.decorator_list:
                     yield from ((number, where, node.name) for number in _numbers(decorator))
             if isinstance(node, ast.Assign) and any(
-                isinstance(one, ast.Name) and one.id == "pytestmark" for one in node.targets
+                isinstance(target, ast.Name) and target.id == "pytestmark" for target in node.targets
             ):
                 yield from ((number, where, "") for number in _numbers(node.value))
 
 
 def _numbers(node: ast.AST) -> Iterator[str]:
-    """The numbers in every ``…mark.asvs(…)`` within *node*."""
-    for one in ast.walk(node):
-        if isinstance(one, ast.Call) and isinstance(one.func, ast.Attribute) and one.func.attr == "asvs":
-            given = (a.value for a in one.args if isinstance(a, ast.Constant))
+    """Yield the requirement numbers of every ``mark.asvs(…)`` call in *node*."""
+    for child in ast.walk(node):
+        if (
+            isinstance(child, ast.Call)
+            and isinstance(child.func, ast.Attribute)
+            and child.func.attr == "asvs"
+        ):
+            given = (a.value for a in child.args if isinstance(a, ast.Constant))
             yield from (a.removeprefix("V") for a in given if isinstance(a, str))
 
 
 def failed(junit: Path) -> set[tuple[str, str]]:
-    """The tests (path, name) that did not pass in a run, or of which no case passed because all were skipped."""
+    """Return ``(path, name)`` of each test that failed in a run, or whose cases were all skipped."""
     passed, bad = set(), set()
     for case in ET.parse(junit).getroot().iter("testcase"):
         path = case.get("classname", "").replace(".", "/") + ".py"
@@ -123,10 +141,10 @@ def failed(junit: Path) -> set[tuple[str, str]]:
         if problems == {"skipped"}:
             bad.add((key[0], f"{key[1]} skipped"))
     skipped = {(path, name.removesuffix(" skipped")) for path, name in bad if name.endswith(" skipped")}
-    return {one for one in bad if not one[1].endswith(" skipped")} | (skipped - passed)
+    return {test for test in bad if not test[1].endswith(" skipped")} | (skipped - passed)
 
 
-# --- the report -----------------------------------------------------------------------------------
+# --- Report ---
 
 
 def judged(
@@ -134,29 +152,29 @@ def judged(
     tests: Iterable[tuple[str, str, str]],
     bad: set[tuple[str, str]] = frozenset(),  # type: ignore[assignment]
 ) -> list[Found]:
-    """Every requirement with its status, in the order of the standard."""
-    shown: dict[str, list[str]] = {}
+    """Return the status of every requirement, in the order of the standard."""
+    passed: dict[str, list[str]] = {}
     broken: dict[str, list[str]] = {}
     for number, path, name in tests:
-        into = broken if (path, name) in bad else shown
+        into = broken if (path, name) in bad else passed
         into.setdefault(number, []).append(f"{path}::{name}" if name else path)
-    found = []
+    statuses = []
     for number in said.numbers:
         if number in broken:
-            found.append(Found(number, "untested", tuple(f"failed: {one}" for one in broken[number])))
-        elif number in shown:
-            found.append(Found(number, "pass", tuple(dict.fromkeys(shown[number]))))
+            statuses.append(Found(number, "untested", tuple(f"failed: {test}" for test in broken[number])))
+        elif number in passed:
+            statuses.append(Found(number, "pass", tuple(dict.fromkeys(passed[number]))))
         elif number in said.documented:
-            found.append(Found(number, "documented", (said.documented[number],)))
+            statuses.append(Found(number, "documented", (said.documented[number],)))
         elif number in said.not_applicable:
-            found.append(Found(number, "not applicable", (said.not_applicable[number],)))
+            statuses.append(Found(number, "not applicable", (said.not_applicable[number],)))
         else:
-            found.append(Found(number, "untested", tuple(filter(None, [said.untested.get(number)]))))
-    return found
+            statuses.append(Found(number, "untested", tuple(filter(None, [said.untested.get(number)]))))
+    return statuses
 
 
 def texts(path: Path) -> Mapping[str, str]:
-    """The texts of the requirements by number, from a copy of the standard."""
+    """Read the requirements' texts, by number, from a copy of the standard."""
     with path.open(encoding="utf-8", newline="") as file:
         rows = csv.DictReader(file)
         return {
@@ -165,40 +183,42 @@ def texts(path: Path) -> Mapping[str, str]:
 
 
 def missing(found: Iterable[Found]) -> list[str]:
-    """The untested requirements of the chapters in which none may be."""
-    return [one.number for one in found if one.status == "untested" and one.number.startswith(MUST_BE_TESTED)]
+    """Return the untested requirements of the chapters that must be fully covered."""
+    return [
+        item.number for item in found if item.status == "untested" and item.number.startswith(MUST_BE_TESTED)
+    ]
 
 
 def report(said: Statements, found: list[Found], known: Mapping[str, str]) -> Iterator[str]:
-    """The lines that are printed."""
+    """Yield the lines of the report."""
     for chapter, name in said.chapters.items():
         yield f"\nV{chapter} {name}\n"
-        for one in (one for one in found if one.number.split(".")[0] == chapter):
-            yield f"  {one.number:8} {one.status}"
-            if one.number in known:
+        for item in (item for item in found if item.number.split(".")[0] == chapter):
+            yield f"  {item.number:8} {item.status}"
+            if item.number in known:
                 yield textwrap.fill(
-                    known[one.number], 108, initial_indent=" " * 11, subsequent_indent=" " * 11
+                    known[item.number], 108, initial_indent=" " * 11, subsequent_indent=" " * 11
                 )
-            yield from (textwrap.indent(textwrap.fill(why, 95), " " * 13) for why in one.why)
+            yield from (textwrap.indent(textwrap.fill(why, 95), " " * 13) for why in item.why)
     yield f"\n{'chapter':48}{'':4}" + "".join(f"{status:>16}" for status in ORDER)
     for chapter, name in said.chapters.items():
-        of = [one.status for one in found if one.number.split(".")[0] == chapter]
+        of = [item.status for item in found if item.number.split(".")[0] == chapter]
         yield f"V{chapter:3}{name:48}" + "".join(f"{of.count(status):16}" for status in ORDER)
-    every = [one.status for one in found]
+    every = [item.status for item in found]
     yield f"{'all ' + str(len(found)):52}" + "".join(f"{every.count(status):16}" for status in ORDER)
 
 
 def main(arguments: list[str]) -> int:
-    """Print the report; 1 where a requirement that must be shown is not."""
-    said = statements()
+    """Print the report. Return 1 if a mandatory requirement is untested."""
+    loaded = statements()
     path = Path(arguments[0]) if arguments and arguments[0] else None
     known = texts(path) if path is not None and path.is_file() else {}
     junit = Path(arguments[1]) if len(arguments) > 1 else None
-    found = judged(said, marked(), failed(junit) if junit else set())
-    print("\n".join(report(said, found, known)))
+    statuses = judged(loaded, marked(), failed(junit) if junit else set())
+    print("\n".join(report(loaded, statuses, known)))
     if not known:
         print("\nThe texts of the requirements are not here; ASVS=… names a copy of the standard.")
-    if lacking := missing(found):
+    if lacking := missing(statuses):
         print(f"\nUntested, and must not be: {' '.join(lacking)}")
     return int(bool(lacking))
 

@@ -1,4 +1,4 @@
-"""How the pictures in docs/pictures are taken: where each ends, and in which colours it is kept."""
+"""Take the screenshots in docs/pictures: choose where to crop each one, and reduce its palette."""
 
 import io
 import sys
@@ -16,15 +16,15 @@ FOLDER = ROOT / "docs" / "pictures"
 LANGUAGES = ("en", "ja")
 SCHEMES = ("light", "dark")
 WIDTHS = {"desk": (1280, 900), "phone": (390, 844)}
-LONGEST = {"desk": 1500, "phone": 1900}  # pixels of a page that are shown; what follows is more of the same
-COLOURS = 128  # of a page: those of its surfaces and words, and the shades at the edges of letters
-EDGES = 12  # changes of colour along a line of pixels that only goes through the frames of panels
-GAP = 12  # such lines together that part two things on a page
+LONGEST = {"desk": 1500, "phone": 1900}  # Maximum height of a screenshot, in pixels.
+COLOURS = 128  # Enough for backgrounds, text and anti-aliasing.
+EDGES = 12  # Maximum colour changes in a pixel row that crosses only panel borders.
+GAP = 12  # Number of such rows that separate two elements.
 ONLY: list[str] = []
-"""The pictures that are taken, by their names without language, screen and scheme; all where none is named."""
+"""Names of the screenshots to take, without language, screen or scheme. Empty means all."""
 
 FORMS_IN_THE_LANGUAGE_OF_THE_PAGE = "--enable-blink-features=LangAttributeAwareFormControlUI"
-"""Has Chromium write the dates of a form as the page's language does; it knows "en" as that of the United States."""
+"""Makes Chromium format date fields in the page's language. It treats "en" as US English."""
 DAYS_BEFORE_MONTHS = """() => document.querySelectorAll(
     "[lang=en] input[type=date], [lang=en] input[type=datetime-local]").forEach((field) => {
   const {type, value} = field;
@@ -62,24 +62,24 @@ WHERE_IT_CAN_END = """([top, bottom]) => {
     ?? whole.find(from(0.6)) ?? lines.find(from(0.7));
   return end === undefined ? null : end + Math.min(16, Math.max(0, (after(end)?.from ?? end) - end) / 2);
 }"""
-"""The line of the page, above *bottom*, at which a picture can end.
+"""Script that returns the y coordinate, above *bottom*, at which to crop a screenshot.
 
-Best is where a new panel or heading follows, then between two things that are in no panel, then in a panel between two
-of its things; never after what only leads to the next thing. Where two languages stand side by side one of them may
-be in the middle of a paragraph, but not of a line. Null: there is no such place in the lower part.
+It prefers the start of a new panel or heading, then a gap outside any panel, then a gap inside one. It never
+crops directly after a heading or label. Text in side-by-side columns may be cut within a paragraph, but not
+within a line. It returns null if the lower part has no suitable position.
 """
 
 
-# --- one picture ----------------------------------------------------------------------------------
+# --- Single screenshots ---
 
 
 def is_asked_for(name: str) -> bool:
-    """Whether this picture is to be taken."""
+    """Return True if this screenshot was selected."""
     return not ONLY or name.split(".", maxsplit=1)[0] in ONLY
 
 
 def picture(person: Person, name: str, *, at: str = "html", height: int | None = None) -> None:
-    """The page that is open: the whole of it, or at most *height* pixels, from the element *at* (a selector) on."""
+    """Capture the open page from the selector *at* downwards, to its end or at most *height* pixels."""
     if not is_asked_for(name):
         return
     page = person.page
@@ -90,20 +90,20 @@ def picture(person: Person, name: str, *, at: str = "html", height: int | None =
     if sideways > 0:
         sys.stdout.write(f"{name}: the page is {sideways} px wider than the window\n")
     top = max(page.locator(at).first.evaluate("(one) => one.getBoundingClientRect().top + scrollY") - 16, 0)
-    # A picture that begins within the page ends with its content, not with what is at the foot of every page.
+    # A partial screenshot ends with the main content, without the footer.
     end = "html" if at == "html" else "main"
     long = page.locator(end).evaluate("(one) => one.getBoundingClientRect().bottom + scrollY")
     long += 0 if at == "html" else 16
-    bottom, found = long, True
+    bottom, has_clean_end = long, True
     if height and top + height < long:
         ending = page.evaluate(WHERE_IT_CAN_END, [top, top + height])
-        bottom, found = ending or top + height, ending is not None
+        bottom, has_clean_end = ending or top + height, ending is not None
     clip = {"x": 0, "y": top, "width": page.viewport_size["width"], "height": round(bottom - top)}
-    keep(name, page.screenshot(full_page=True, clip=clip), whole=found)
+    keep(name, page.screenshot(full_page=True, clip=clip), whole=has_clean_end)
 
 
 def keep(name: str, data: bytes, colours: int = COLOURS, *, whole: bool = True) -> None:
-    """Write a picture as a small PNG; one that is not *whole* ends at the last gap between two things on it."""
+    """Save an image as a small PNG. Unless it is *whole*, crop it at the last gap between elements."""
     with Image.open(io.BytesIO(data)) as image:
         small = in_few_colours(image, colours)
     if not whole:
@@ -112,24 +112,27 @@ def keep(name: str, data: bytes, colours: int = COLOURS, *, whole: bool = True) 
 
 
 def in_few_colours(image: Image.Image, number: int) -> Image.Image:
-    """The picture with a palette of so many of its own colours, so that no tone is mixed with another.
+    """Reduce an image to a palette of *number* of its own colours, without blending any.
 
-    First comes the colour that covers most, then always the one that would be most wrong without a place of its own:
-    a small mark in amber before the many shades of grey in letters.
+    Colours are chosen greedily by the total error they remove, so a small amber mark comes before the many
+    greys of anti-aliased text.
     """
     plain = image.convert("RGBA")
     count, colours = zip(*plain.getcolors(plain.width * plain.height), strict=True)
     error, place = [float("inf")] * len(colours), [0] * len(colours)
     palette: list[tuple[int, ...]] = []
     while len(palette) < number and any(error):
-        worst = max(range(len(colours)), key=lambda one: error[one] * count[one])
+        worst = max(range(len(colours)), key=lambda index: error[index] * count[index])
         red, green, blue, _ = colours[worst]
-        for one, (r, g, b, _) in enumerate(colours):
+        for index, (r, g, b, _) in enumerate(colours):
             far = (r - red) ** 2 + (g - green) ** 2 + (b - blue) ** 2
-            if far < error[one]:
-                error[one], place[one] = far, len(palette)
+            if far < error[index]:
+                error[index], place[index] = far, len(palette)
         palette.append((red, green, blue))
-    of = {int.from_bytes(colour, sys.byteorder): place[one] for one, colour in enumerate(map(bytes, colours))}
+    of = {
+        int.from_bytes(colour, sys.byteorder): place[index]
+        for index, colour in enumerate(map(bytes, colours))
+    }
     pixels = memoryview(plain.tobytes()).cast("I")
     small = Image.frombytes("P", plain.size, bytes(map(of.__getitem__, pixels)))
     small.putpalette([part for colour in palette for part in colour])
@@ -137,24 +140,24 @@ def in_few_colours(image: Image.Image, number: int) -> Image.Image:
 
 
 def last_gap(image: Image.Image) -> int:
-    """The line in the lowest quarter of a picture with a palette where it can end without cutting a word."""
+    """Return a row in the bottom quarter of a palette image where it can be cropped without cutting text."""
     data, width, quiet = image.tobytes(), image.width, 0
     for line in range(image.height - 1, image.height * 3 // 4, -1):
         row = data[line * width : (line + 1) * width]
-        edges = sum(one != other for one, other in pairwise(row))
+        edges = sum(pixel != other for pixel, other in pairwise(row))
         quiet = quiet + 1 if edges <= EDGES else 0
         if quiet == GAP:
             return line + GAP // 2
     return image.height
 
 
-# --- one page in several ways ---------------------------------------------------------------------
+# --- Variants of a page ---
 
 
 def every_way(person: Person, name: str, reach: Callable[[Person], None], **longest: int) -> None:
-    """One of the main pages in both languages, at both widths, light and dark; *reach* goes there.
+    """Capture a page in both languages, at both widths, light and dark. *reach* navigates to it.
 
-    *longest* says for a screen how many pixels of the page are shown, where it is not as many as of others.
+    *longest* overrides the maximum height in pixels for a screen.
     """
     if not is_asked_for(name):
         return
@@ -177,21 +180,21 @@ def every_way(person: Person, name: str, reach: Callable[[Person], None], **long
 def in_both_languages(
     person: Person, name: str, reach: Callable[[Person], None] | None = None, **what: Any
 ) -> None:
-    """The page that is open, or to which *reach* goes, once in each language: NAME.png and NAME.ja.png.
+    """Capture the open page, or the one *reach* navigates to, as NAME.png and NAME.ja.png.
 
-    *what* of it: as for `picture`.
+    *what* is passed on to `take_screenshot`.
     """
     address = person.page.url
     if not is_asked_for(name):
         return
     for code in ("ja", "en"):
         speak(person, code)
-        (reach or (lambda one: one.opens(address)))(person)
+        (reach or (lambda user: user.opens(address)))(person)
         picture(person, f"{name}.ja" if code == "ja" else name, **what)
 
 
 def speak(person: Person, code: str) -> None:
-    """Have the portal speak that language to this person from now on."""
+    """Switch this user's interface language."""
     if person.page.url == "about:blank":
         person.opens("/")
     if person.page.locator("html").get_attribute("lang") != code:

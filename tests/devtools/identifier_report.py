@@ -1,8 +1,9 @@
-"""``make identifiers``: which slips of the keyboard the check characters of identifiers catch.
+"""``make identifiers``: measure which typos the check characters of identifiers detect.
 
-Of each scheme valid numbers are made; in each, every character is replaced by every other that may stand
-there, and every two unlike neighbours are swapped. Caught is what `portal.works.fields.identifiers.check` refuses.
-`docs/identifiers.md` has the table of 1,000 numbers a scheme.
+Valid numbers are generated for each scheme. Every character is replaced by every other allowed one, and every
+pair of different adjacent characters is swapped. A typo is detected if
+`portal.works.fields.identifiers.check` rejects it. docs/identifiers.md has the results for 1,000 numbers per
+scheme.
 """
 
 from __future__ import annotations
@@ -23,9 +24,10 @@ NUMBERS: Final = 1_000
 
 @dataclass(frozen=True)
 class Kind:
-    """How a number is made: ``begin``, then characters of ``alphabet``; "?" in ``form`` is a check character.
+    """An identifier format: ``begin``, then characters from ``alphabet``.
 
-    ``checks`` are the check characters there are; ``sign`` stands before each number and is never mistyped.
+    "?" in ``form`` marks a check character, which is one of ``checks``. ``sign`` is a prefix that is never
+    mistyped.
     """
 
     name: str
@@ -54,20 +56,20 @@ KINDS: Final = (
 
 @dataclass
 class Count:
-    """Of how many slips how many were caught."""
+    """The number of typos tried and detected."""
 
     tried: int = 0
     caught: int = 0
 
     @property
     def share(self) -> str:
-        """In per cent, cut and not rounded: 100 is said only of all."""
+        """The detection rate as a percentage, truncated so that 100 means all."""
         return "100 %" if self.caught == self.tried else f"{self.caught * 10_000 // self.tried / 100:.2f} %"
 
 
 @dataclass(frozen=True)
 class Measured:
-    """What the check of a kind of number catches."""
+    """The detection results for one identifier format."""
 
     name: str
     changes: Count
@@ -75,7 +77,7 @@ class Measured:
 
 
 def refused(kind: Kind, number: str) -> bool:
-    """Whether the portal says that this is no number of the scheme."""
+    """Return True if the portal rejects *number*."""
     try:
         check(kind.scheme, kind.sign + number)
     except BadIdentifier:
@@ -84,7 +86,7 @@ def refused(kind: Kind, number: str) -> bool:
 
 
 def valid(kind: Kind, how_many: int) -> list[str]:
-    """Numbers of the kind, always the same; the check characters are those that are not refused."""
+    """Generate valid numbers deterministically, finding each check character by trial."""
     chance = random.Random(kind.name)
     return [_valid(kind, chance) for _ in range(how_many)]
 
@@ -100,7 +102,7 @@ def _valid(kind: Kind, chance: random.Random) -> str:
 
 
 def changed(kind: Kind, number: str) -> Iterator[str]:
-    """The number with one wrong character, in every way."""
+    """Yield every variant of *number* with one wrong character."""
     for place, right in enumerate(number):
         for wrong in kind.checks if kind.form[place] == "?" else kind.alphabet:
             if wrong != right:
@@ -108,32 +110,32 @@ def changed(kind: Kind, number: str) -> Iterator[str]:
 
 
 def swapped(number: str) -> Iterator[str]:
-    """The number with two unlike neighbours in each other's place, in every way."""
-    for place, (one, two) in enumerate(pairwise(number)):
-        if one != two:
-            yield number[:place] + two + one + number[place + 2 :]
+    """Yield every variant of *number* with two different adjacent characters swapped."""
+    for place, (left, right) in enumerate(pairwise(number)):
+        if left != right:
+            yield number[:place] + right + left + number[place + 2 :]
 
 
 def measure(kind: Kind, how_many: int = NUMBERS) -> Measured:
-    """Every slip in *how_many* numbers."""
-    found = Measured(kind.name, Count(), Count())
+    """Try every typo in *how_many* numbers."""
+    result = Measured(kind.name, Count(), Count())
     for number in valid(kind, how_many):
-        for count, slips in ((found.changes, changed(kind, number)), (found.swaps, swapped(number))):
-            caught = [refused(kind, slip) for slip in slips]
+        for count, typos in ((result.changes, changed(kind, number)), (result.swaps, swapped(number))):
+            caught = [refused(kind, typo) for typo in typos]
             count.tried += len(caught)
             count.caught += sum(caught)
-    return found
+    return result
 
 
 def table(found: Iterable[Measured]) -> list[str]:
-    """The table of `docs/identifiers.md`, a text a line."""
+    """Return the lines of the table in docs/identifiers.md."""
     return [
         "| number | wrong characters | caught | share | swapped neighbours | caught | share |",
         "|---|--:|--:|--:|--:|--:|--:|",
         *(
-            f"| {one.name} | {one.changes.tried:,} | {one.changes.caught:,} | {one.changes.share} "
-            f"| {one.swaps.tried:,} | {one.swaps.caught:,} | {one.swaps.share} |"
-            for one in found
+            f"| {result.name} | {result.changes.tried:,} | {result.changes.caught:,} | {result.changes.share} "
+            f"| {result.swaps.tried:,} | {result.swaps.caught:,} | {result.swaps.share} |"
+            for result in found
         ),
     ]
 

@@ -1,7 +1,7 @@
-"""``make licences``: under which licence each package comes that the portal runs with; writes docs/licences.md.
+"""``make licences``: list the licence of each runtime dependency in docs/licences.md.
 
-Read from the packages that are installed, for each name that requirements.txt pins. A licence that is not among
-`ACCEPTED` stops it, and the test beside it: somebody has to look before a new package is taken.
+Licences are read from the installed packages that requirements.txt pins. One that is not in `ACCEPTED` fails
+this command and its test, so that someone reviews it before the package is added.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ ACCEPTED: Final = frozenset(
         "LGPL-3.0-or-later", "MIT", "MIT-0", "MIT-CMU", "MPL-2.0", "PSF-2.0", "Unlicense", "Zlib",
     }
 )  # fmt: skip
-"""SPDX names. A library under the LGPL or MPL is used as it comes, and may be exchanged; so its terms are kept."""
+"""SPDX identifiers. LGPL and MPL libraries are used unmodified and are replaceable, as their terms ask."""
 SAID: Final = {
     "MIT License": "MIT", "MIT": "MIT", "Apache Software License": "Apache-2.0", "Apache-2.0": "Apache-2.0",
     "Apache License 2.0": "Apache-2.0", "BSD-2-Clause": "BSD-2-Clause", "BSD-3-Clause": "BSD-3-Clause",
@@ -29,39 +29,42 @@ SAID: Final = {
     "GNU Library or Lesser General Public License (LGPL)": "LGPL-3.0-or-later",
     "GNU Lesser General Public License v2 or later (LGPLv2+)": "LGPL-2.1-or-later",
 }  # fmt: skip
-"""Older ways of saying it, as SPDX names."""
+"""Legacy licence names, mapped to SPDX identifiers."""
 LOOKED_UP: Final = {"pyasn1-modules": "BSD-2-Clause"}
-"""Where the package says less than its licence's text. All others that say "BSD License" have three clauses."""
+"""Packages whose metadata is vaguer than their licence text. Any other "BSD License" has three clauses."""
 
 
 def pinned() -> list[str]:
-    """The packages of requirements.txt."""
+    """Return the names of the packages in requirements.txt."""
     return re.findall(r"^([A-Za-z0-9_.-]+)==", (ROOT / "requirements.txt").read_text("utf-8"), re.MULTILINE)
 
 
 def licence_of(about: PackageMetadata) -> str | None:
-    """The SPDX expression of a package; None where it says none, or in words that are not known here."""
-    if said := about.get("License-Expression") or LOOKED_UP.get(about["Name"]):
-        return said
+    """Return a package's SPDX expression, or None if it is missing or not recognised."""
+    if expression := about.get("License-Expression") or LOOKED_UP.get(about["Name"]):
+        return expression
     kinds = [
-        one.rpartition(" :: ")[2] for one in about.get_all("Classifier", []) if one.startswith("License ::")
+        name.rpartition(" :: ")[2]
+        for name in about.get_all("Classifier", [])
+        if name.startswith("License ::")
     ]
     given = kinds or [about.get("License") or ""]
-    found = [SAID.get(one) for one in given]
-    return " AND ".join(sorted(set(found))) if None not in found else None
+    identifiers = [SAID.get(name) for name in given]
+    return " AND ".join(sorted(set(identifiers))) if None not in identifiers else None
 
 
 def is_accepted(expression: str | None) -> bool:
-    """Whether every licence that binds is accepted; of a choice (OR) one is enough."""
+    """Return True if every required licence is accepted. Of alternatives (OR), one is enough."""
     if expression is None:
         return False
     return all(
-        any(one.strip("() ") in ACCEPTED for one in part.split(" OR ")) for part in expression.split(" AND ")
+        any(licence.strip("() ") in ACCEPTED for licence in part.split(" OR "))
+        for part in expression.split(" AND ")
     )
 
 
 def written() -> str:
-    """The page."""
+    """Return the Markdown page."""
     lines = [
         "# Licences of what the portal runs with",
         "",
@@ -80,7 +83,7 @@ def written() -> str:
 
 
 def main() -> int:
-    """Write the page; the exit code is 1 where a licence is not accepted."""
+    """Write the page. Return 1 if a licence is not accepted."""
     refused = [name for name in pinned() if not is_accepted(licence_of(metadata(name)))]
     for name in refused:
         sys.stderr.write(f"{name}: {licence_of(metadata(name)) or 'says no licence that is known'}\n")

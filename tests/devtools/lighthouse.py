@@ -1,7 +1,7 @@
-"""``make lighthouse``: the ten main pages as Lighthouse sees them on a slow phone; a table, and nothing written.
+"""``make lighthouse``: print the Lighthouse scores of the ten main pages on a slow phone.
 
-A busy machine takes from a page's performance and never adds to it: every page is tried several times, and its
-best performance counts; of the other scores, which do not hang on time, the median.
+Machine load can only lower a performance score, so the best of several attempts counts. The other categories
+do not depend on timing and use the median.
 """
 
 import json
@@ -23,15 +23,15 @@ SCRIPT = Path(__file__).parents[1] / "browser" / "lighthouse.mjs"
 CATEGORIES = ("performance", "accessibility", "best-practices")
 LEAST = 98
 WHILE_BUSY = 90
-"""Enough for a page's performance while other tests use the processors too; there is no more to be had then."""
+"""The performance score required while other tests share the processors."""
 ATTEMPTS = 3
 MOST = 6
-"""Attempts of a page that stays below the mark, before that is believed."""
+"""Maximum attempts for a page that scores below the threshold."""
 
 
 @dataclass(frozen=True)
 class MainPage:
-    """One of the ten: what it is, where it is, who looks at it."""
+    """A page to audit: its name, path and visitor."""
 
     name: str
     path: str
@@ -39,7 +39,7 @@ class MainPage:
 
 
 def main_pages(one: Site) -> list[MainPage]:
-    """The ten pages that people meet most, in the demonstration during its vote."""
+    """Return the ten most used pages of the demo during its vote."""
     with sa.create_engine(f"sqlite:///{one.folder / 'rensho.db'}").connect() as connection:
         campaign = connection.scalar(sa.text("SELECT id FROM campaign"))
         round_ = connection.scalar(sa.text("SELECT id FROM round"))
@@ -47,7 +47,7 @@ def main_pages(one: Site) -> list[MainPage]:
 
 
 def ten_pages(campaign: str, round_: str) -> list[MainPage]:
-    """Those pages for the campaign and the vote with these ids."""
+    """Return the main pages for the given campaign and round IDs."""
     return [
         MainPage("stranger's home", "/", "anonymous"),
         MainPage("check a letter", "/verify", "anonymous"),
@@ -63,11 +63,8 @@ def ten_pages(campaign: str, round_: str) -> list[MainPage]:
 
 
 def run(one: Site, pages: Sequence[MainPage], attempts: int) -> Iterator[Mapping[str, Any]]:
-    """What Lighthouse says, one page and attempt after the other.
-
-    Raises `RuntimeError` with its words if it does not work.
-    """
-    asked = {
+    """Run Lighthouse and yield a result per page and attempt. Raises `RuntimeError` if it fails."""
+    request = {
         "chrome": chromium(),
         "attempts": attempts,
         "pages": [
@@ -85,11 +82,12 @@ def run(one: Site, pages: Sequence[MainPage], attempts: int) -> Iterator[Mapping
         assert process.stdin is not None
         assert process.stdout is not None
         assert process.stderr is not None
-        process.stdin.write(json.dumps(asked))
+        process.stdin.write(json.dumps(request))
         process.stdin.close()
         for line in process.stdout:
             result = json.loads(line)
-            if result["at"] not in {page["url"] for page in asked["pages"]}:  # the sign-in page is quick too
+            # A redirect to sign-in would score well.
+            if result["at"] not in {page["url"] for page in request["pages"]}:
                 raise RuntimeError(f"{result['name']} led to {result['at']}")
             yield result
         if process.wait() != 0:
@@ -101,7 +99,7 @@ def _cookie(one: Site, visitor: Visitor) -> str:
 
 
 def tried(one: Site, pages: Sequence[MainPage], performance: int = LEAST) -> list[Mapping[str, Any]]:
-    """Each page once, and those below the mark again, `MOST` times in all: what CI has time for."""
+    """Audit each page once, and retry those below the threshold up to `MAX_ATTEMPTS` times in total."""
     results = list(run(one, pages, 1))
     for _ in range(MOST - 1):
         weak = [
@@ -116,12 +114,12 @@ def tried(one: Site, pages: Sequence[MainPage], performance: int = LEAST) -> lis
 
 
 def judged(results: Sequence[Mapping[str, Any]]) -> dict[str, dict[str, float]]:
-    """By page and category, what counts of all attempts."""
-    names = list(dict.fromkeys(one["name"] for one in results))
+    """Aggregate the attempts into one score per page and category."""
+    names = list(dict.fromkeys(result["name"] for result in results))
     return {
         name: {
             key: (max if key == "performance" else median)(
-                one["scores"][key] for one in results if one["name"] == name
+                result["scores"][key] for result in results if result["name"] == name
             )
             for key in CATEGORIES
         }
@@ -130,10 +128,12 @@ def judged(results: Sequence[Mapping[str, Any]]) -> dict[str, dict[str, float]]:
 
 
 def below(results: Sequence[Mapping[str, Any]], performance: int = LEAST) -> list[str]:
-    """The pages that are judged to be below `LEAST`, or this *performance*, with what took from them."""
+    """Return the pages that score below `MIN_SCORE` or *performance*, with the audits that failed."""
     return [
         f"{name}: {key} {score:g} – "
-        + "; ".join(dict.fromkeys(lack for one in results if one["name"] == name for lack in one["lacks"]))
+        + "; ".join(
+            dict.fromkeys(lack for result in results if result["name"] == name for lack in result["lacks"])
+        )
         for name, scores in judged(results).items()
         for key, score in scores.items()
         if score < (performance if key == "performance" else LEAST)
@@ -141,17 +141,17 @@ def below(results: Sequence[Mapping[str, Any]], performance: int = LEAST) -> lis
 
 
 def main() -> int:
-    """Run and print; 1 if a page is below the mark."""
+    """Print the scores. Return 1 if a page is below the threshold."""
     npm_packages()
     results = []
     with (
         tempfile.TemporaryDirectory(prefix="rensho-lighthouse-") as folder,
-        site("in the vote", Path(folder)) as one,
+        site("in the vote", Path(folder)) as portal,
     ):
         print(
             f"{'page':18} {'try':>3} {'performance':>12} {'accessibility':>14} {'practices':>10}   FCP   LCP  TBT   CLS"
         )
-        for result in run(one, main_pages(one), ATTEMPTS):
+        for result in run(portal, main_pages(portal), ATTEMPTS):
             results.append(result)
             scores, times = result["scores"], result["times"]
             print(

@@ -1,8 +1,9 @@
-"""``make pictures``: the pictures in docs/pictures, from a running demonstration that is played to its end.
+"""``make pictures``: take the screenshots in docs/pictures while running the demo to its end.
 
-Ten main pages are taken in both languages, at desk and phone width, light and dark: NAME.LANGUAGE.SCREEN.SCHEME.png.
-A few more, which the tour and the guides need, are taken once. Everything that is seen is of an installation in a
-temporary folder; its people and companies are invented. ``python -m tests.devtools.screenshots board vote`` takes only those.
+Ten main pages are captured in both languages, at desktop and phone width, light and dark, as
+NAME.LANGUAGE.SCREEN.SCHEME.png. Others, for the tour and the guides, are captured once per language. The
+installation is temporary and its data is fictional. ``python -m tests.devtools.screenshots board vote`` takes
+only the named screenshots.
 """
 
 import subprocess
@@ -34,7 +35,7 @@ MAIN_PAGES = (
     "letter-issued",
 )  # fmt: skip
 STILL_OPEN = ("aoi@midorinomori.example", "seun@northlight.example", "izumi@tegaki-guild.example")
-"""Of the demonstration's people: those who can sign off besides the one whose page is shown."""
+"""Demo users who can still sign off, besides the one whose page is captured."""
 NOT_YET_IN = "legal@kumo-toys.example"
 COLLEAGUE = "clerk@kumo-toys.example"
 POWER = "代表取締役の委任状 / power of attorney by the Representative Director"
@@ -47,7 +48,7 @@ WORKS = """作品名,英題,種別,発表年
 
 
 def main() -> int:
-    """Take all pictures, or those that are named; the exit status says whether all of the main pages are there."""
+    """Take all screenshots, or the named ones. Return 1 if a main page is missing."""
     ONLY[:] = sys.argv[1:]
     FOLDER.mkdir(parents=True, exist_ok=True)
     for old in FOLDER.glob("*.png"):
@@ -67,7 +68,7 @@ def main() -> int:
 
 
 def play_and_take(browser: Browser, portal: Running, folder: Path) -> None:
-    """The demonstration from its beginning to its end, with all pictures on the way."""
+    """Run the demo from start to end, taking the screenshots along the way."""
     newcomer = what_a_new_member_meets(browser, portal, folder)
     how_the_draft_is_written(browser, portal)
     while_the_vote_is_open(browser, portal)
@@ -81,12 +82,12 @@ def play_and_take(browser: Browser, portal: Running, folder: Path) -> None:
 
 
 def all_taken() -> bool:
-    """Whether some pictures were asked for and all of them are there, so that the rest need not be played."""
+    """Return True if specific screenshots were selected and all of them exist."""
     return bool(ONLY) and all(any(FOLDER.glob(f"{name}.*png")) for name in ONLY)
 
 
 def wanted() -> list[str]:
-    """The names of the pictures of the main pages."""
+    """Return the names of the main pages' screenshots."""
     return [
         f"{name}.{language}.{screen}.{scheme}"
         for name in MAIN_PAGES
@@ -96,11 +97,11 @@ def wanted() -> list[str]:
     ]
 
 
-# --- the pages ------------------------------------------------------------------------------------
+# --- Pages ---
 
 
 def sitting(browser: Browser, portal: Running, email: str) -> Person:
-    """Somebody of the demonstration, signed in, in English."""
+    """Return a signed-in demo user, with the interface in English."""
     person = at_a_browser(browser, portal.url, email=email, password=scenario.PASSWORD)
     person.opens("/")
     person.signs_in()
@@ -110,7 +111,7 @@ def sitting(browser: Browser, portal: Running, email: str) -> Person:
 
 
 def what_a_new_member_meets(browser: Browser, portal: Running, folder: Path) -> Person:
-    """The invitation's page, the second factor that is set up after it, and the preview of a works list; who came in."""
+    """Capture the invitation, second-factor setup and works preview pages. Return the new user."""
     staff = sitting(browser, portal, demo.STAFF_EMAIL)
     staff.clicks("Members")
     staff.clicks("Kumo Toys Inc. くも玩具株式会社")
@@ -140,7 +141,7 @@ def what_a_new_member_meets(browser: Browser, portal: Running, folder: Path) -> 
 
 
 def how_the_draft_is_written(browser: Browser, portal: Running) -> None:
-    """The brief's questions, the clause library, the readiness of the text, and what members say of the draft."""
+    """Capture the brief wizard, clause library, readiness check and members' comments."""
     staff = sitting(browser, portal, demo.STAFF_EMAIL)
     staff.opens("/clauses")
     in_both_languages(staff, "clauses", height=1200)
@@ -165,7 +166,7 @@ def how_the_draft_is_written(browser: Browser, portal: Running) -> None:
 
 
 def while_the_vote_is_open(browser: Browser, portal: Running) -> None:
-    """Homes, board, figures, sign-off page."""
+    """Capture the home pages, board, statistics and sign-off page."""
     staff = sitting(browser, portal, demo.STAFF_EMAIL)
     every_way(staff, "staff-home", lambda person: person.opens("/"))
     staff.opens("/")
@@ -189,7 +190,7 @@ def while_the_vote_is_open(browser: Browser, portal: Running) -> None:
 
 
 def play_to_the_end(browser: Browser, portal: Running, folder: Path) -> Path:
-    """The rest of the demonstration by clicking: approvals, countersignature, letter; where its PDF is."""
+    """Approve, countersign and issue the letter in the browser. Return the path of its PDF."""
     member = sitting(browser, portal, demo.SHOWN[1])
     approves(member)
     in_both_languages(member, "receipt")
@@ -217,7 +218,7 @@ def play_to_the_end(browser: Browser, portal: Running, folder: Path) -> Path:
 
 
 def approves(member: Person) -> None:
-    """Sign off, with everything public."""
+    """Sign off, with public naming and listing."""
     member.clicks("Sign off")
     member.chooses("Approve")
     member.chooses("We approve the text.")
@@ -230,7 +231,7 @@ def approves(member: Person) -> None:
 
 
 def people_and_their_authority(browser: Browser, portal: Running, manager: Person, folder: Path) -> None:
-    """A manager claims authority for a colleague; staff checks the claim, and sees the company's people."""
+    """Capture a manager's authority claim for a colleague, its review, and the company's users."""
     colleague = a_colleague_comes_in(browser, portal, manager)
     manager.opens("/")
     manager.page.locator("details.account > summary").click()
@@ -256,7 +257,7 @@ def people_and_their_authority(browser: Browser, portal: Running, manager: Perso
 
 
 def a_colleague_comes_in(browser: Browser, portal: Running, manager: Person) -> Person:
-    """Somebody whom the *manager* invites to prepare the works, who accepts."""
+    """Have *manager* invite a contributor, and return the new user after they accept."""
     manager.opens("/")
     manager.page.locator("details.account > summary").click()
     manager.page.get_by_role("link", name="People of your company").click()
@@ -275,14 +276,14 @@ def a_colleague_comes_in(browser: Browser, portal: Running, manager: Person) -> 
 
 
 def proves_if_asked(person: Person) -> None:
-    """Give the password where a form asks who is at the keyboard."""
+    """Fill in the password if the form requires step-up authentication."""
     field = person.page.get_by_label(person.said("Your password"), exact=True)
     if field.count():
         field.first.fill(person.password)
 
 
 def what_a_stranger_meets(browser: Browser, portal: Running, letter: Path) -> None:
-    """The first page, and the page on which a stranger checks the letter, with its answer."""
+    """Capture the public home page and the verification page with a result."""
     stranger = at_a_browser(browser, portal.url)
     every_way(stranger, "start", lambda person: person.opens("/"))
 
@@ -296,7 +297,7 @@ def what_a_stranger_meets(browser: Browser, portal: Running, letter: Path) -> No
 
 
 def how_a_vote_is_opened(browser: Browser, portal: Running) -> None:
-    """The page on which staff set the conditions of a vote, for a second letter of the campaign."""
+    """Capture the page that opens a vote, using a second letter in the campaign."""
     staff = sitting(browser, portal, demo.STAFF_EMAIL)
     staff.clicks("Board")
     staff.opens(staff.page.url.removesuffix("/board") + "/letters/new")
@@ -319,7 +320,7 @@ def how_a_vote_is_opened(browser: Browser, portal: Running) -> None:
 
 
 def pages_of_the_letter(letter: Path) -> None:
-    """The first page, and the page on which the schedule of works begins."""
+    """Capture the letter's first page and the first page of its schedule of works."""
     pages = subprocess.run(
         ["pdftotext", letter, "-"], capture_output=True, text=True, check=True
     ).stdout.split("\f")

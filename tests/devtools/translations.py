@@ -1,13 +1,13 @@
-"""``python -m tests.devtools.translations``: fails if a text of the portal is missing in a catalogue that promises all.
-With ``--collect`` (``make strings``) new texts are first put into the catalogues and vanished ones taken out;
-with ``--collect fr`` a catalogue for another language is begun.
+"""``python -m tests.devtools.translations``: check the translation catalogues against the source.
 
-The catalogues that are there are the languages of the portal; nothing lists them. One that says in its head
-``X-Complete: yes`` must have every text. Of others what is missing is counted, and shown in English; what they
-have must be right all the same.
+With ``--collect`` (``make strings``), new messages are first added to the catalogues and obsolete ones
+removed. ``--collect fr`` starts a catalogue for another language.
 
-The texts are collected from the source each time, as ``make strings`` does, so that a new one cannot
-be forgotten. A translation must also fill in the same places (``%(name)s``) as the text.
+The portal's languages are simply the catalogues that exist. One with the header ``X-Complete: yes`` must
+translate every message. In the others, missing messages are counted and appear in English. Every translation
+must use the same placeholders (``%(name)s``) as its message.
+
+Messages are extracted from the source on each run, so that a new one cannot be missed.
 """
 
 import io
@@ -30,11 +30,11 @@ _PLACES = re.compile(r"%(?:\((\w+)\))?[sd]")
 
 @cache
 def texts(root: Path = ROOT) -> Catalog:
-    """All texts in the source, with where they stand; to be read only. Collecting them takes seconds."""
+    """Extract all messages and their locations from the source. Slow and cached: do not modify the result."""
     mapping = root / "portal" / "translations" / "babel.cfg"
     with mapping.open(encoding="utf-8") as file:
         methods, options = parse_mapping_cfg(file)
-    found = Catalog()
+    extracted = Catalog()
     for folder in ("portal", "templates"):
         prefixed = [
             (pattern.removeprefix(f"{folder}/"), method)
@@ -47,31 +47,33 @@ def texts(root: Path = ROOT) -> Catalog:
             if pattern.startswith(f"{folder}/")
         }
         for name, line, msgid, comments, context in extract_from_dir(root / folder, prefixed, own, KEYWORDS):
-            found.add(msgid, locations=[(f"{folder}/{name}", line)], auto_comments=comments, context=context)
-    return found
+            extracted.add(
+                msgid, locations=[(f"{folder}/{name}", line)], auto_comments=comments, context=context
+            )
+    return extracted
 
 
 def is_translated(message: Message | None) -> bool:
-    """Whether a catalogue's entry says anything that counts."""
+    """Return True if a catalogue entry has a translation that is not fuzzy."""
     return message is not None and bool(_forms(message)) and not message.fuzzy
 
 
 def missing(wanted: Catalog, translated: Catalog, *, whole: bool = True) -> list[str]:
-    """What is wrong with *translated*, a line each; that a text of *wanted* is missing only if *whole*."""
+    """Return one line per problem in *translated*. Missing translations count only if *whole* is true."""
     wrong = []
     for message in wanted:
         if not message.id:
             continue
         key = _key(message)
-        there = translated.get(key, message.context)
-        if not is_translated(there):
+        entry = translated.get(key, message.context)
+        if not is_translated(entry):
             if whole:
                 wrong.append(f"{_place(message)}: not translated: {key}")
-        elif any(not form.strip() for form in _forms(there)):
+        elif any(not form.strip() for form in _forms(entry)):
             wrong.append(f"{_place(message)}: translated by nothing: {key}")
-        elif isinstance(message.id, tuple) and len(_forms(there)) != translated.num_plurals:
+        elif isinstance(message.id, tuple) and len(_forms(entry)) != translated.num_plurals:
             wrong.append(f"{_place(message)}: {translated.num_plurals} plural forms are needed: {key}")
-        elif bad := [form for form in _forms(there) if not _fits(message, form)]:
+        elif bad := [form for form in _forms(entry) if not _fits(message, form)]:
             wrong.append(f"{_place(message)}: other places than in the text: {key} → {bad[0]}")
     return wrong
 
@@ -85,12 +87,12 @@ def _forms(message: Message) -> list[str]:
 
 
 def _fits(message: Message, form: str) -> bool:
-    """Whether a translation fills in what some form of the text does; a number may be left unsaid."""
+    """Return True if a translation has the same placeholders as one of the message's forms."""
     ids = message.id if isinstance(message.id, tuple) else (message.id,)
     wanted = [set(_PLACES.findall(text)) for text in ids]
     given = set(_PLACES.findall(form))
     if len(ids) == 1 and "python-format" not in message.flags and not wanted[0]:
-        return True  # "100 %" is no place
+        return True  # "100 %" is not a placeholder.
     return given in wanted
 
 
@@ -99,7 +101,7 @@ def _place(message: Message) -> str:
 
 
 def languages(folder: Path = FOLDER) -> list[str]:
-    """The languages that have a catalogue."""
+    """Return the languages that have a catalogue."""
     return sorted(path.parent.parent.name for path in folder.glob("*/LC_MESSAGES/messages.po"))
 
 
@@ -108,12 +110,12 @@ def catalogue(language: str, folder: Path = FOLDER) -> Path:
 
 
 def promises_all(po: bytes) -> bool:
-    """Whether a catalogue's head says that every text is in it."""
+    """Return True if a catalogue's header declares it complete."""
     return b'"X-Complete: yes\\n"' in po.partition(b"\n\n")[0]
 
 
 def begin(language: str, folder: Path = FOLDER) -> None:
-    """A catalogue for another language, with its plural forms and without a text."""
+    """Create an empty catalogue for a new language, with its plural forms."""
     path = catalogue(language, folder)
     path.parent.mkdir(parents=True)
     plural = Catalog(locale=language).plural_forms
@@ -126,20 +128,20 @@ def begin(language: str, folder: Path = FOLDER) -> None:
 
 
 def collect(language: str, folder: Path = FOLDER) -> None:
-    """Bring a catalogue up to the texts of today; what is translated stays as it is, and so does its head."""
+    """Update a catalogue to the current messages, keeping its translations and header."""
     path = catalogue(language, folder)
-    head, _, _ = path.read_bytes().partition(b"\n\n")
-    there = read_po(io.BytesIO(path.read_bytes()), locale=language)
+    header, _, _ = path.read_bytes().partition(b"\n\n")
+    existing = read_po(io.BytesIO(path.read_bytes()), locale=language)
     fresh = Catalog(locale=language, header_comment="")
     for message in texts():
         if message.id:
             key = _key(message)
-            old = there.get(key, message.context)
+            old = existing.get(key, message.context)
             string = old.string if old is not None else ""
             fresh.add(message.id, string=string, auto_comments=message.auto_comments, context=message.context)
     written = io.BytesIO()
     write_po(written, fresh, width=110, sort_output=True, omit_header=True, no_location=True)
-    path.write_bytes(head + b"\n\n" + written.getvalue())
+    path.write_bytes(header + b"\n\n" + written.getvalue())
 
 
 def main(arguments: list[str], folder: Path = FOLDER) -> int:
@@ -163,9 +165,13 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
             )
             status = 1
         elif not promises_all(data):
-            there = sum(is_translated(translated.get(_key(one), one.context)) for one in wanted if one.id)
+            count = sum(
+                is_translated(translated.get(_key(message), message.context))
+                for message in wanted
+                if message.id
+            )
             print(
-                f"{language}: {there} of {len(wanted)} texts are translated; the others are shown in English"
+                f"{language}: {count} of {len(wanted)} texts are translated; the others are shown in English"
             )
     return status
 

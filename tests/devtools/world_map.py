@@ -1,6 +1,6 @@
-"""Makes portal/lib/charts/world/world.json from the package world-atlas (Natural Earth, public domain).
+"""Generate portal/lib/charts/world/world.json from the world-atlas package (Natural Earth, public domain).
 
-``python -m tests.devtools.world_map FOLDER OUT`` with the unpacked package's folder. Same input, same bytes.
+Run ``python -m tests.devtools.world_map FOLDER OUT`` on the unpacked package. The output is deterministic.
 """
 
 import json
@@ -22,7 +22,7 @@ NOT_DRAWN = {"AQ"}
 
 
 def project(longitude, latitude):
-    """Equal Earth (Šavrič, Patterson and Jenny 2018), unscaled, y down."""
+    """Apply the Equal Earth projection (Šavrič, Patterson and Jenny 2018), unscaled, with y downwards."""
     a1, a2, a3, a4 = 1.340264, -0.081106, 0.000893, 0.003796
     east = math.radians((longitude - MIDDLE + 180) % 360 - 180)
     t = math.asin(math.sqrt(3) / 2 * math.sin(math.radians(latitude)))
@@ -53,7 +53,7 @@ def arcs_of(topology):
 
 
 def simplified(points, tolerance):
-    """Douglas and Peucker; a closed arc is halved at its farthest point first."""
+    """Simplify an arc with Douglas-Peucker. A closed arc is first split at its farthest point."""
     if len(points) < 3:
         return points
     if points[0] == points[-1]:
@@ -79,7 +79,7 @@ def area(ring):
 
 
 def middle(ring):
-    """The centre of gravity of a ring."""
+    """Return the centroid of a ring."""
     twice = x = y = 0.0
     for a, b in zip(ring, ring[1:] + ring[:1], strict=True):
         cross = a[0] * b[1] - b[0] * a[1]
@@ -90,9 +90,9 @@ def middle(ring):
 
 
 def rings_of(geometry, arcs):
-    """The outer and inner rings of a geometry; the first of each polygon is its outer one."""
-    found = {"Polygon": [geometry["arcs"]], "MultiPolygon": geometry["arcs"]}[geometry["type"]]
-    for polygon in found:
+    """Yield the rings of a geometry. The first of each polygon is its outer ring."""
+    polygons = {"Polygon": [geometry["arcs"]], "MultiPolygon": geometry["arcs"]}[geometry["type"]]
+    for polygon in polygons:
         for indices in polygon:
             ring = []
             for index in indices:
@@ -102,7 +102,7 @@ def rings_of(geometry, arcs):
 
 
 def drawn(rings, *, keep_largest):
-    """Path data in whole units, relative and without needless characters."""
+    """Return compact SVG path data in relative integer coordinates."""
     rings = sorted(rings, key=area, reverse=True)
     kept = [ring for n, ring in enumerate(rings) if area(ring) >= LEAST or (keep_largest and n == 0)]
     data = ""
@@ -123,7 +123,7 @@ def drawn(rings, *, keep_largest):
         data += (
             "m" + steps[0] + "l" + "".join(s if s[0] == "-" else f" {s}" for s in steps[1:]).lstrip() + "z"
         )
-        x, y = points[0]  # where z leads back to
+        x, y = points[0]  # "z" returns to the first point.
     return data
 
 
@@ -147,9 +147,9 @@ def main(folder, out):
             countries[code] = data
     fine_arcs = list(arcs_of(fine))
     largest_of = {}
-    for code, geometry in codes_of(fine):  # a territory of a country may have its code too
-        found = max(rings_of(geometry, fine_arcs), key=area)
-        largest_of[code] = max(largest_of.get(code, found), found, key=area)
+    for code, geometry in codes_of(fine):  # A territory may share its country's code.
+        candidate = max(rings_of(geometry, fine_arcs), key=area)
+        largest_of[code] = max(largest_of.get(code, candidate), candidate, key=area)
     for code, largest in largest_of.items():
         x, y = middle(largest)
         small = code not in countries or area(largest) < DOTTED

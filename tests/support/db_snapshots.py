@@ -1,4 +1,4 @@
-"""Databases that many tests begin with are filled once and copied, which takes a tenth of the time."""
+"""Database snapshots: fill a database once and copy it for later tests, which is ten times faster."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ _FOLDER = tempfile.TemporaryDirectory(prefix="rensho-filled-")
 
 
 def filled(key: Hashable, fill: Callable[[], Made]) -> Made:
-    """What *fill* gives after it has filled the database in use; the next time its content is copied.
+    """Run *fill* on the current database and return its result. Later calls restore a snapshot.
 
-    A database that holds something already is filled as it is. *key* says what *fill* depends on.
+    *key* identifies what *fill* depends on. A database that is not empty is always filled directly.
     """
     database = db.current()
     with database.read.connect() as connection:
@@ -32,23 +32,23 @@ def filled(key: Hashable, fill: Callable[[], Made]) -> Made:
         key = key, sa.inspect(connection).has_table("alembic_version")
     if not fresh:
         return fill()
-    found = _KEPT.get((key, database.is_sqlite))
-    if found is None:
-        made = fill()
-        _KEPT[key, database.is_sqlite] = (keep(database), copy.deepcopy(made))
-        return made
-    where, made = found
+    snapshot = _KEPT.get((key, database.is_sqlite))
+    if snapshot is None:
+        result = fill()
+        _KEPT[key, database.is_sqlite] = (keep(database), copy.deepcopy(result))
+        return result
+    where, result = snapshot
     take(database, where)
-    return copy.deepcopy(made)  # type: ignore[return-value]
+    return copy.deepcopy(result)  # type: ignore[return-value]
 
 
 def keep(database: db.Database) -> str:
-    """Put a copy of *database* aside; where it is, for `take`."""
+    """Save a snapshot of *database* and return its location, for `restore_snapshot`."""
     database.dispose()
     if database.is_sqlite:
         path = Path(_FOLDER.name) / f"{new_id()}.db"
         with database.write.connect() as connection:
-            connection.exec_driver_sql("COMMIT")  # which SQLAlchemy's own BEGIN began
+            connection.exec_driver_sql("COMMIT")  # End the transaction that SQLAlchemy started.
             connection.exec_driver_sql(f"VACUUM INTO '{path}'")
             connection.exec_driver_sql("BEGIN")
         return str(path)
@@ -58,11 +58,11 @@ def keep(database: db.Database) -> str:
 
 
 def take(database: db.Database, where: str) -> None:
-    """Have in *database* what `keep` has put aside, and nothing else."""
+    """Replace the content of *database* with a snapshot from `save_snapshot`."""
     database.dispose()
     if database.is_sqlite:
         path = Path(database.url.removeprefix("sqlite:///"))
-        # A new file: a cursor that a traceback still holds keeps its connection, and a lock on the old one.
+        # Use a new file: a cursor held by a traceback may still have a lock on the old one.
         for ending in ("", "-wal", "-shm"):
             path.with_name(path.name + ending).unlink(missing_ok=True)
         shutil.copyfile(where, path)
@@ -74,16 +74,17 @@ def take(database: db.Database, where: str) -> None:
 
 
 def copy_all(source: db.Database, target: db.Database) -> None:
-    """All rows of *source* into *target*, which has the same tables."""
+    """Copy all rows of *source* into *target*, which has the same tables."""
     if target.is_sqlite:
         take(target, keep(source))
         return
-    with source.read.connect() as there, target.write.begin() as here:
-        here.exec_driver_sql("SET LOCAL session_replication_role = replica")  # in any order, past every guard
+    with source.read.connect() as reader, target.write.begin() as writer:
+        # Disable foreign keys and triggers.
+        writer.exec_driver_sql("SET LOCAL session_replication_role = replica")
         for table in db.Base.metadata.sorted_tables:
-            here.execute(sa.delete(table))
-            if rows := [dict(row) for row in there.execute(sa.select(table)).mappings()]:
-                here.execute(table.insert(), rows)
+            writer.execute(sa.delete(table))
+            if rows := [dict(row) for row in reader.execute(sa.select(table)).mappings()]:
+                writer.execute(table.insert(), rows)
 
 
 def _name(database: db.Database) -> str:

@@ -1,8 +1,8 @@
-"""No test reaches a network: only loopback and local sockets may be connected to.
+"""Block network access in tests: only loopback addresses and Unix sockets are allowed.
 
-An audit hook (PEP 578) sees every connection and name look-up that Python code makes, whichever
-library makes it. A test that tried fails even where the code under test swallowed the error.
-Import `no_network` in a conftest to have it. Programs started by a test are not seen.
+An audit hook (PEP 578) sees every connection and DNS lookup made by Python code. A test that tries one fails,
+even if the code under test swallows the error. Import `no_network` in a conftest to enable it. Subprocesses
+are not covered.
 """
 
 import ipaddress
@@ -18,12 +18,12 @@ _EVENTS = {"socket.connect": 1, "socket.sendto": 1, "socket.getaddrinfo": 0, "so
 _watching = False
 
 
-class NetworkReached(RuntimeError):  # noqa: N818 - it reads as what happened
-    """A test tried to reach something beyond this machine."""
+class NetworkReached(RuntimeError):  # noqa: N818 - a test failure
+    """A test tried to reach another machine."""
 
 
 def is_local(address: Any) -> bool:
-    """Whether an address, as `socket.connect` or `socket.getaddrinfo` gets it, is on this machine."""
+    """Return True if an address passed to `socket.connect` or `socket.getaddrinfo` is on this machine."""
     if isinstance(address, tuple):
         address = address[0]
     elif (
@@ -31,7 +31,7 @@ def is_local(address: Any) -> bool:
         or isinstance(address, bytes)
         or (isinstance(address, str) and address.startswith("/"))
     ):
-        return True  # a local socket, or no host at all
+        return True  # A Unix socket, or no host.
     host = str(address)
     if host in {"", "localhost", socket.gethostname()}:
         return True
@@ -45,7 +45,7 @@ def _hook(event: str, arguments: tuple[Any, ...]) -> None:
     place = _EVENTS.get(event)
     if place is None or not _watching or is_local(arguments[place]):
         return
-    # A number looks nothing up; connecting to it is another event.
+    # An IP literal needs no DNS lookup, and connecting to it raises a separate event.
     if event == "socket.getaddrinfo" and _is_number(arguments[0]):
         return
     TRIED.append(f"{event} {arguments[place]!r}")
@@ -65,7 +65,7 @@ sys.addaudithook(_hook)
 
 @pytest.fixture(autouse=True)
 def no_network() -> Iterator[None]:
-    """Fail the test if it tries to reach anything beyond this machine."""
+    """Fail the test if it tries to reach another machine."""
     global _watching
     TRIED.clear()
     _watching = True

@@ -19,24 +19,24 @@ POSTGRES_FOLDERS = ("usr/lib/postgresql/*", "opt/homebrew/opt/postgresql*", "usr
 
 
 def chromium() -> str | None:
-    """The path of a Chromium, the headless shell first because it starts fastest; None without one."""
+    """Return the path of Chromium, or None. The headless shell is preferred because it starts fastest."""
     for name in CHROMIUMS:
-        if found := shutil.which(name):
-            return found
+        if path := shutil.which(name):
+            return path
     return str(MAC_CHROME) if MAC_CHROME.exists() else None
 
 
 def postgres_program(name: str) -> str | None:
-    """The path of one of PostgreSQL's programs, which Debian and Homebrew keep off the search path."""
-    if found := shutil.which(name):
-        return found
+    """Return the path of a PostgreSQL program, or None. Debian and Homebrew install them outside PATH."""
+    if on_path := shutil.which(name):
+        return on_path
     places = [path for folder in POSTGRES_FOLDERS for path in sorted(Path("/").glob(f"{folder}/bin/{name}"))]
     return str(places[-1]) if places else None
 
 
 @dataclass(frozen=True)
 class Need:
-    """Something to install: what for, and how on Debian or Ubuntu and on macOS."""
+    """An optional program: its purpose, and how to install it on Debian or Ubuntu and on macOS."""
 
     name: str
     what_for: str
@@ -80,7 +80,7 @@ GO = Need(
     "apt install golang-go golang-golang-x-mod-dev", "brew install go, and golang.org/x/mod in $GOPATH/src",
 )  # fmt: skip
 GO_PATH = os.environ.get("GOPATH", "/usr/share/gocode")
-"""Where the sources of Go's packages are; Debian's default."""
+"""The location of Go package sources. Defaults to Debian's."""
 NPM = Need(
     "axe-core and Lighthouse", "the check of accessibility, and of pages on a slow phone",
     "apt install nodejs npm, then: make browser-tools", "brew install node, then: make browser-tools",
@@ -94,7 +94,7 @@ PROGRAMS = {
 
 
 def missing() -> list[Need]:
-    """What this machine lacks."""
+    """Return the programs that are not installed."""
     lacks = [] if chromium() else [CHROMIUM]
     if not (postgres_program("initdb") and postgres_program("postgres")):
         lacks.append(POSTGRES)
@@ -109,21 +109,21 @@ def missing() -> list[Need]:
 
 
 def has_go_packages() -> bool:
-    """Whether Go's own packages for transparency logs are installed, as sources."""
+    """Return True if the sources of Go's transparency log packages are installed."""
     return (Path(GO_PATH) / "src/golang.org/x/mod/sumdb/tlog").is_dir()
 
 
 def go() -> str:
-    """The path of Go; skips the test that asks where it or its packages are not installed."""
-    found = shutil.which("go")
-    if found is None or not has_go_packages():
+    """Return the path of Go. Skips the test if Go or its packages are missing."""
+    path = shutil.which("go")
+    if path is None or not has_go_packages():
         pytest.skip(GO.missing)
-    return found
+    return path
 
 
 def jars() -> str:
-    """The class path of PDFBox and Bouncy Castle; skips the test that asks where they are not installed."""
-    tool("javac")  # a source file is run
+    """Return the class path of PDFBox and Bouncy Castle. Skips the test if they are missing."""
+    tool("javac")  # Running a source file needs the JDK.
     names = ("pdfbox2", "fontbox2", "commons-logging", "bcprov", "bcpkix", "bcutil")
     folders = (Path("/usr/share/java"), Path("/usr/local/share/java"))
     for folder in folders:
@@ -133,30 +133,30 @@ def jars() -> str:
 
 
 def softhsm() -> Path:
-    """SoftHSM's PKCS#11 module; skips the test that asks where it is not installed."""
+    """Return the path of SoftHSM's PKCS#11 module. Skips the test if it is missing."""
     tool("softhsm2-util")
     folders = ("/usr/lib/softhsm", "/usr/lib64", "/usr/local/lib/softhsm", "/opt/homebrew/lib/softhsm")
-    found = [path for folder in folders if (path := Path(folder) / "libsofthsm2.so").is_file()]
-    if not found:
+    modules = [path for folder in folders if (path := Path(folder) / "libsofthsm2.so").is_file()]
+    if not modules:
         pytest.skip(SOFTHSM.missing)
-    return found[0]
+    return modules[0]
 
 
 def has_npm_packages() -> bool:
-    """Whether what tests/browser/package.json asks for is installed."""
+    """Return True if the packages in tests/browser/package.json are installed."""
     return all((NPM_FOLDER / name / "package.json").is_file() for name in ("axe-core", "lighthouse"))
 
 
 def npm_packages() -> Path:
-    """The folder of the npm packages; skips the test that asks where they are not installed."""
+    """Return the folder of the npm packages. Skips the test if they are missing."""
     if shutil.which("node") is None or not has_npm_packages():
         pytest.skip(NPM.missing)
     return NPM_FOLDER
 
 
 def tool(name: str) -> str:
-    """The path of a program of `PROGRAMS`; skips the test that asks where it is not installed."""
-    found = shutil.which(name)
-    if found is None:
+    """Return the path of a program in `PROGRAMS`. Skips the test if it is missing."""
+    path = shutil.which(name)
+    if path is None:
         pytest.skip(PROGRAMS[name].missing)
-    return found
+    return path

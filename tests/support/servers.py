@@ -1,4 +1,4 @@
-"""A running portal and a browser, for journeys and pictures."""
+"""Start a portal server and a browser, for end-to-end tests and screenshots."""
 
 import os
 import signal
@@ -26,7 +26,7 @@ def free_port() -> int:
 
 @dataclass(frozen=True)
 class Running:
-    """A portal that answers at *url*; *said* is what it printed at start."""
+    """A portal running at *url*. *said* is its startup output."""
 
     url: str
     data: Path
@@ -80,7 +80,7 @@ def running_server(
 
 @contextmanager
 def headless(*more: str) -> Iterator[Browser]:
-    """A headless Chromium that talks to nobody but the portal; *more* arguments for it."""
+    """Launch headless Chromium without background networking. *more* are extra arguments."""
     path = chromium()
     assert path, CHROMIUM.missing
     with sync_playwright() as playwright:

@@ -1,4 +1,4 @@
-"""Browsers in which somebody has signed in, without the pages of sign-in."""
+"""Create signed-in sessions and test clients without going through the sign-in pages."""
 
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -19,12 +19,12 @@ from portal.web.hooks import EXTENSION_KEY
 
 
 def two_factors(at: datetime) -> tuple[Factor, Factor]:
-    """A password and a code, given at *at*."""
+    """Return a password factor and a TOTP factor, both given at *at*."""
     return Factor(FactorKind.password, at), Factor(FactorKind.totp, at)
 
 
 def begin(person_id: str, seat_id: str | None = None, *, at: datetime | None = None) -> identity.SessionGrant:
-    """A session of this person, begun with two factors."""
+    """Open a session for this user, authenticated with two factors."""
     act = system_actor(at or datetime.now(UTC))
     return db.run(
         identity.open_session, act, person_id=person_id, seat_id=seat_id, factors=two_factors(act.at)
@@ -32,18 +32,18 @@ def begin(person_id: str, seat_id: str | None = None, *, at: datetime | None = N
 
 
 APP_SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
-"""That of the authenticator apps which `with_an_app` gives."""
+"""The TOTP secret that `ensure_authenticator` enrols."""
 
 
 def with_an_app(person_id: str) -> None:
-    """Let the person have an authenticator app, unless there is one."""
+    """Enrol an authenticator app for the user, unless they already have a second factor."""
     act = system_actor(datetime.now(UTC))
     if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second, act):
         db.run(identity.keep_app, act, person_id=person_id, secret=APP_SECRET)
 
 
 def next_code(email: str) -> str:
-    """A code of the person's app that was not used yet; where all of now were, time passes for them."""
+    """Return an unused TOTP code for the user, rewinding the replay counter if necessary."""
     now = totp.step_of(datetime.now(UTC))
 
     def find(session: Session, _act: Actor) -> str:
@@ -59,7 +59,7 @@ def next_code(email: str) -> str:
 
 
 def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> Any:
-    """A test client with the cookie of such a session."""
+    """Return a test client with the cookie of a new two-factor session."""
     entered = begin(person_id, seat_id)
     client = app.test_client()
     with client.session_transaction() as cookie:
@@ -68,7 +68,7 @@ def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> Any:
 
 
 def vouch(app: Flask) -> None:
-    """Whatever is done on the pages counts as proven: for tests whose matter is another."""
+    """Treat every action as having passed step-up authentication, for tests of other things."""
 
     def vouched(_token: str, permission: Permission, about: str, act: Actor) -> StepUpProof:
         return StepUpProof(permission, about, act.at, two_factors(act.at)[:1])
@@ -77,5 +77,5 @@ def vouch(app: Flask) -> None:
 
 
 def ask_for_proofs(app: Flask) -> None:
-    """Take `vouch` back: every act that binds asks for its proof, as it does for everybody."""
+    """Undo `bypass_step_up`, so that binding actions require step-up authentication again."""
     app.extensions[EXTENSION_KEY] = hooks.create_hooks(app.extensions["rensho-house"])

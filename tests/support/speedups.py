@@ -79,9 +79,9 @@ def cached_routes() -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """A seal's key is taken out of its file once in a run: its passphrase is slow to use, as it should be.
+    """Decrypt each seal's key only once per run, since key derivation is deliberately slow.
 
-    Four keys and four seals serve all portals of a run in turn: to make one takes longer than most tests.
+    All portals share a pool of four keys and four seals: generating one takes longer than most tests.
     """
     opened: dict[tuple[bytes, str], Sealer] = {}
     make = rsa.generate_private_key
@@ -94,7 +94,8 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         key = p12.read_bytes(), passphrase
         if key not in opened:
             opened[key] = signer.load_sealer(p12, passphrase)
-        return replace(opened[key], look=partial(signer._require, p12))  # the first one's folder may be gone
+        # The cached one's folder may be gone.
+        return replace(opened[key], look=partial(signer._require, p12))
 
     def self_made(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
         if not (folder / "seal.p12").exists():
@@ -107,7 +108,7 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     seals, turns = tmp_path_factory.mktemp("seals"), cycle(range(4))
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("portal.letters.installation.make_self_made_ca", self_made)
-        # pyHanko reads its key anew for each signature, and each time it is proved to be one: 0.2 s
+        # pyHanko reloads and validates the key for each signature, which takes 0.2 s.
         read = cache(serialization.load_der_private_key)
         patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", read)
         patch.setattr("portal.letters.installation.load_sealer", load)
@@ -117,26 +118,26 @@ def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def compiled_statements() -> Iterator[None]:
-    """Each test has a database of its own; that SQLAlchemy compiled a statement for one serves all of its kind."""
-    begin, kinds = db.Database.__init__, {}
+    """Share SQLAlchemy's compiled statement cache between all test databases of the same dialect."""
+    original_init, kinds = db.Database.__init__, {}
 
-    def with_what_is_there(self: db.Database, url: str, *limits: db.Limits) -> None:
-        begin(self, url, *limits)
+    def init_with_shared_cache(self: db.Database, url: str, *limits: db.Limits) -> None:
+        original_init(self, url, *limits)
         name = self.write.name
         if name not in kinds:
-            with self.write.connect():  # asks the server what it is
+            with self.write.connect():  # Initialises the dialect.
                 kinds[name] = self.write.dialect, LRUCache(5_000)
         for engine in (self.write, self.read):
             engine.dialect, engine._compiled_cache = kinds[name]
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(db.Database, "__init__", with_what_is_there)
+        patch.setattr(db.Database, "__init__", init_with_shared_cache)
         yield
 
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_finish() -> None:
-    """What is there before the first test stays: it is not looked through for garbage again and again."""
+    """Exclude the objects created during collection from garbage collection, and collect less often."""
     gc.collect()
     gc.freeze()
     gc.set_threshold(50_000, 20, 50)

@@ -1,6 +1,6 @@
-"""``make access-matrix``: walk every route, and say where the table in the repository differs; WRITE=yes writes it.
+"""``make access-matrix``: request every route and report differences from matrix.csv.
 
-What is written has to be read before it is committed: the table says what *should* be.
+With WRITE=yes the file is rewritten. Review it before committing: it specifies the expected behaviour.
 """
 
 import sys
@@ -13,13 +13,13 @@ from tests.application.access.world import world
 
 
 def main(write: bool) -> int:
-    """Print the differing rows; the exit code is 1 where there are any, and they were not written."""
+    """Print the rows that differ. Return 1 if there are any and *write* is false."""
     load_models()
-    with tempfile.TemporaryDirectory() as folder, world(Path(folder)) as made, walk.undone():
-        walked = [walk.line(made, rule, method) for rule, method in walk.routes(made)]
-    known = set(walk.TABLE.read_text("utf-8").splitlines()) if walk.TABLE.exists() else set()
+    with tempfile.TemporaryDirectory() as folder, world(Path(folder)) as test_world, walk.undone():
+        walked = [walk.line(test_world, rule, method) for rule, method in walk.routes(test_world)]
+    expected = set(walk.TABLE.read_text("utf-8").splitlines()) if walk.TABLE.exists() else set()
     text = walk.written(walked)
-    differing = [row for row in text.splitlines() if row not in known]
+    differing = [row for row in text.splitlines() if row not in expected]
     sys.stdout.write("".join(f"{row}\n" for row in differing))
     if write:
         walk.TABLE.write_text(text, "utf-8")

@@ -1,6 +1,6 @@
-"""What is sent with a POST so that whoever may do it does it; by endpoint.
+"""Valid POST bodies for the access matrix, by endpoint.
 
-A body is that of the own company's thing: sent to another's, it must not be found.
+Each body refers to the persona's own company. Sent to another company's URL, it must get a 404.
 """
 
 from __future__ import annotations
@@ -41,9 +41,9 @@ _MEMBERS = (
 )
 
 
-def _read(query: Callable[..., Any], **what: Any) -> Any:
+def _read(query: Callable[..., Any], **kwargs: Any) -> Any:
     return db.read(
-        lambda session, act: query(session, act, **what), system_actor(datetime.now().astimezone())
+        lambda session, act: query(session, act, **kwargs), system_actor(datetime.now().astimezone())
     )
 
 
@@ -55,36 +55,36 @@ def _file(data: str = "text", name: str = "file.csv") -> tuple[io.BytesIO, str]:
     return io.BytesIO(data.encode()), name
 
 
-def _as_word(made: World) -> bytes:
-    revision = _read(drafting.revision, revision_id=made.things["own"]["revision_id"])
+def _as_word(world: World) -> bytes:
+    revision = _read(drafting.revision, revision_id=world.things["own"]["revision_id"])
     return writer.write(revision.document, writer.About(1, revision.number, revision.published_at))
 
 
-def _early(made: World) -> dict[str, str]:
-    own = made.things["own"]
+def _early(world: World) -> dict[str, str]:
+    own = world.things["own"]
     return {"campaign_id": own["early_campaign_id"], "member_id": own["member_id"]}
 
 
-def _version(made: World) -> str:
-    return str(_read(works.works_list, **_early(made)).version)
+def _version(world: World) -> str:
+    return str(_read(works.works_list, **_early(world)).version)
 
 
-def _upload_digest(made: World) -> str:
-    return str(_read(works.preview, **_early(made)).upload.id)
+def _upload_digest(world: World) -> str:
+    return str(_read(works.preview, **_early(world)).upload.id)
 
 
-def _adapt(made: World) -> Body:
-    _view, now = _read(proposals.now, proposal_id=made.things["own"]["proposal_id"])
+def _adapt(world: World) -> Body:
+    _view, now = _read(proposals.now, proposal_id=world.things["own"]["proposal_id"])
     return {"text": "Words of ours.", "instead_of": now}
 
 
-def _round(made: World, name: str = "round_id") -> signoffs.RoundView:
-    found: signoffs.RoundView = _read(signoffs.get_round, round_id=made.things["own"][name])
-    return found
+def _round(world: World, name: str = "round_id") -> signoffs.RoundView:
+    round_: signoffs.RoundView = _read(signoffs.get_round, round_id=world.things["own"][name])
+    return round_
 
 
-def _extend(made: World) -> Body:
-    now = _round(made).deadline
+def _extend(world: World) -> Body:
+    now = _round(world).deadline
     later = (now + timedelta(minutes=5)).astimezone(ZoneInfo("Asia/Tokyo"))
     return {
         "deadline": later.strftime("%Y-%m-%dT%H:%M:%S"), "reason": "A holiday.", "shown": now.isoformat(),
@@ -92,27 +92,27 @@ def _extend(made: World) -> Body:
     }  # fmt: skip
 
 
-def _open_vote(made: World) -> Body:
-    """With the digests that the page of opening shows."""
+def _open_vote(world: World) -> Body:
+    """Build the form that opens a round, with the digests that its page displays."""
     rule = {"kind": "count", "at_least": 1}
     deadline = datetime.fromisoformat(_SOON).replace(tzinfo=ZoneInfo("Asia/Tokyo"))
-    letter_id, terms = made.things["own"]["letter_id"], signoffs.Terms(deadline)
-    looked = _read(signoffs.outlook, letter_id=letter_id, rule=rule, terms=terms)
+    letter_id, terms = world.things["own"]["letter_id"], signoffs.Terms(deadline)
+    outlook = _read(signoffs.outlook, letter_id=letter_id, rule=rule, terms=terms)
     return {
-        **vars(looked.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
+        **vars(outlook.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
         "abstentions": "against", "reservations": "count", "deadline": _SOON, "visibility": "nothing",
         "officers_needed": "1", "open": "yes",
     }  # fmt: skip
 
 
-def _sign(made: World, name: str = "round_id") -> Body:
-    round_, own = _round(made, name), made.things["own"]
-    given = db.read(
+def _sign(world: World, name: str = "round_id") -> Body:
+    round_, own = _round(world, name), world.things["own"]
+    submission = db.read(
         lambda session, _act: works.latest_submission(session, own["campaign_id"], own["member_id"]),
         system_actor(datetime.now().astimezone()),
     )
     shown = {
-        "revision": round_.revision_digest, "submission": given.digest if given else "",
+        "revision": round_.revision_digest, "submission": submission.digest if submission else "",
         "consents": round_.consent_digest, "frame": round_.frame_digest,
     }  # fmt: skip
     return {
@@ -121,61 +121,61 @@ def _sign(made: World, name: str = "round_id") -> Body:
     }  # fmt: skip
 
 
-def _record(made: World) -> Body:
+def _record(world: World) -> Body:
     return {
-        **_sign(made, "heard_round_id"), "name": "Somebody", "office": "Director", "channel": "paper",
+        **_sign(world, "heard_round_id"), "name": "Somebody", "office": "Director", "channel": "paper",
         "at": _now(), "files": _file("They approve.", "note.txt"),
     }  # fmt: skip
 
 
-def _heard_digest(made: World) -> str:
-    return str(_read(offline.get, heard_id=made.things["own"]["waiting_heard_id"]).digest)
+def _heard_digest(world: World) -> str:
+    return str(_read(offline.get, heard_id=world.things["own"]["waiting_heard_id"]).digest)
 
 
-def _confirm_heard(made: World) -> Body:
-    return {"shown": _heard_digest(made)}
+def _confirm_heard(world: World) -> Body:
+    return {"shown": _heard_digest(world)}
 
 
-def _lift(made: World) -> Body:
-    stand = db.read(
-        lambda session, act: signoffs.current_signoffs(session, made.things["own"]["round_id"], act.at),
+def _lift(world: World) -> Body:
+    current = db.read(
+        lambda session, act: signoffs.current_signoffs(session, world.things["own"]["round_id"], act.at),
         system_actor(datetime.now().astimezone()),
     )
-    mine = next(
-        one
-        for one in stand.values()
-        if one.reservation and one.reservation.id == made.things["own"]["reservation_id"]
+    reserved = next(
+        signoff
+        for signoff in current.values()
+        if signoff.reservation and signoff.reservation.id == world.things["own"]["reservation_id"]
     )
-    assert mine.reservation is not None
-    return {"shown": mine.reservation.digest}
+    assert reserved.reservation is not None
+    return {"shown": reserved.reservation.digest}
 
 
-def _correct(made: World) -> Body:
-    round_ = _round(made)
+def _correct(world: World) -> Body:
+    round_ = _round(world)
     texts = campaign.corrected_texts(round_, "A comma.")
     return {"shown": round_.revision_digest, "reason": "A comma.", "text_en": texts["en"]}
 
 
-def _waiting_correction(made: World) -> Body:
-    one = _read(corrections.waiting, round_id=made.things["own"]["corrected_round_id"])
-    accepted = [finding.key for finding in one.findings]
+def _waiting_correction(world: World) -> Body:
+    correction = _read(corrections.waiting, round_id=world.things["own"]["corrected_round_id"])
+    accepted = [finding.key for finding in correction.findings]
     return {
-        "correction": one.id,
-        "shown": one.digest,
+        "correction": correction.id,
+        "shown": correction.digest,
         "accepted": accepted,
         "reason": "It is right as it is.",
     }
 
 
-def _countersign(made: World) -> Body:
-    round_ = _round(made, "carried_round_id")
+def _countersign(world: World) -> Body:
+    round_ = _round(world, "carried_round_id")
     return {"revision": round_.revision_digest, "frame": round_.frame_digest}
 
 
-def _edit_text(made: World) -> Body:
-    copy = _read(drafting.working_copy, letter_id=made.things["own"]["letter_id"])
-    return {f"text_{code}": one.text for code, one in copy.items()} | {
-        f"version_{code}": str(one.version) for code, one in copy.items()
+def _edit_text(world: World) -> Body:
+    copy = _read(drafting.working_copy, letter_id=world.things["own"]["letter_id"])
+    return {f"text_{code}": draft.text for code, draft in copy.items()} | {
+        f"version_{code}": str(draft.version) for code, draft in copy.items()
     }
 
 
@@ -185,9 +185,9 @@ _CLAUSE = {
 }  # fmt: skip
 
 
-def _release(made: World) -> Body:
-    seen = _read(library.history, clause_id=made.things["own"]["clause_id"])
-    return {"do": "release", "shown": seen.newest.clause.digest, "reason": "Read in full."}
+def _release(world: World) -> Body:
+    history = _read(library.history, clause_id=world.things["own"]["clause_id"])
+    return {"do": "release", "shown": history.newest.clause.digest, "reason": "Read in full."}
 
 
 _MEMBER = {
@@ -204,10 +204,10 @@ _PROVIDER = {
 }  # fmt: skip
 
 
-def _edit_member(made: World) -> Body:
+def _edit_member(world: World) -> Body:
     from portal.members import service as members
 
-    view = _read(members.get_member, member_id=made.things["own"]["member_id"])
+    view = _read(members.get_member, member_id=world.things["own"]["member_id"])
     return {**_MEMBER, "slug": "company-own", "shown": view.digest}
 
 
@@ -222,40 +222,40 @@ def _edit_association(_made: World) -> Body:
     }  # fmt: skip
 
 
-def _claim_digest(made: World) -> str:
+def _claim_digest(world: World) -> str:
     from portal.members import service as members
 
-    return str(_read(members.get_claim, claim_id=made.things["own"]["authority_id"]).digest)
+    return str(_read(members.get_claim, claim_id=world.things["own"]["authority_id"]).digest)
 
 
-def _respond(made: World) -> Body:
+def _respond(world: World) -> Body:
     from portal.correspondence import service as correspondence
 
-    demands = _read(correspondence.demands, issue_id=made.things["own"]["issue_id"])
+    demands = _read(correspondence.demands, issue_id=world.things["own"]["issue_id"])
     return {"received_at": _now(), "from_text": "Addressee", "summary": "No."} | {
-        f"demand_{one.number}": "refused" for one in demands
+        f"demand_{demand.number}": "refused" for demand in demands
     }
 
 
 _MENDED = {"title": "雲の駅", "kind": "film", "published": "2019", "consent": ""}
 
 
-def _mended(made: World) -> Body:
-    own = made.things["own"]
-    here = {"campaign_id": own["mending_campaign_id"], "member_id": own["member_id"]}
-    return {"version": str(_read(works.works_list, **here).version)}
+def _mended(world: World) -> Body:
+    own = world.things["own"]
+    scope = {"campaign_id": own["mending_campaign_id"], "member_id": own["member_id"]}
+    return {"version": str(_read(works.works_list, **scope).version)}
 
 
-def _brief_version(made: World) -> str:
-    return str(_read(wizard.guided, campaign_id=made.things["own"]["campaign_id"]).version)
+def _brief_version(world: World) -> str:
+    return str(_read(wizard.guided, campaign_id=world.things["own"]["campaign_id"]).version)
 
 
-def _row(made: World) -> Body:
-    return {"version": _version(made), "title": "新しい作品", "kind": "tv", "consent": ""}
+def _row(world: World) -> Body:
+    return {"version": _version(world), "title": "新しい作品", "kind": "tv", "consent": ""}
 
 
 def _many(_made: World) -> Body:
-    """A list as it is confirmed: with the digest of what its preview shows."""
+    """Build a confirmed bulk invitation, with the digest of its preview."""
     text = "company-own, one@company.example, 一ノ瀬 光"
     lines, _problems = members.read_invitation_lines(text)
     plan = _read(members.plan_invitations, lines=lines, roles=[Role.viewer], language="ja")
@@ -264,20 +264,23 @@ def _many(_made: World) -> Body:
     }  # fmt: skip
 
 
-def _merge(made: World) -> Body:
-    """A company that takes part in nothing is merged into the own one."""
-    kept_id, twin_id = made.things["own"]["member_id"], made.things["own"]["twin_id"]
+def _merge(world: World) -> Body:
+    """Build the form that merges an unused company into the persona's own."""
+    kept_id, twin_id = world.things["own"]["member_id"], world.things["own"]["twin_id"]
     return {"twin": twin_id, "shown": _read(member_merge.plan, kept_id=kept_id, twin_id=twin_id).digest}
 
 
-def _erase(made: World) -> Body:
-    person_id = made.things["own"]["seatless_person_id"]
+def _erase(world: World) -> Body:
+    person_id = world.things["own"]["seatless_person_id"]
     return {"shown": _read(erasure.plan, person_id=person_id).digest}
 
 
 def _periods(_made: World) -> Body:
     shown = _read(members.find_association).digest
-    return {one.setting: str(one.days) for one in retention.CHOSEN} | {"kept_mails": "400", "shown": shown}
+    return {period.setting: str(period.days) for period in retention.CHOSEN} | {
+        "kept_mails": "400",
+        "shown": shown,
+    }
 
 
 Maker = Body | Callable[[World], Body]
@@ -289,9 +292,9 @@ BODIES: Mapping[str, Maker] = {
     "v1.access_token": {}, "v1.verify": {},
     "api.webhooks": {"url": "https://hooks.example/other", "kinds": ""},
     "campaigns.answer": {"answer": "join"},
-    "campaigns.ask": lambda made: {"member": made.things["elsewhere"]["member_id"], "campaign": made.things["own"]["campaign_id"]},
+    "campaigns.ask": lambda world: {"member": world.things["elsewhere"]["member_id"], "campaign": world.things["own"]["campaign_id"]},
     "campaigns.edit": _CAMPAIGN,
-    "campaigns.invite": lambda made: {"members": made.things["elsewhere"]["member_id"]},
+    "campaigns.invite": lambda world: {"members": world.things["elsewhere"]["member_id"]},
     "campaigns.new": _CAMPAIGN,
     "campaigns.stage": {"stage": "letter"},
     "correspondence.answer": {"answer": "Thank you."},
@@ -305,8 +308,8 @@ BODIES: Mapping[str, Maker] = {
     "correspondence.cancel_embargo": {}, "correspondence.case_file": {}, "correspondence.joining": {},
     "correspondence.follow_up": {"deadline": _SOON[:10]},
     "correspondence.mandate": {"do": "give"},
-    "correspondence.opinion": lambda made: {
-        "circle": _read(mandates.gate, campaign_id=made.things["own"]["campaign_id"]).circle,
+    "correspondence.opinion": lambda world: {
+        "circle": _read(mandates.gate, campaign_id=world.things["own"]["campaign_id"]).circle,
         "decision": "cleared", "reason": "Their share is small.",
     },
     "correspondence.publication": {"until": _SOON},
@@ -322,8 +325,8 @@ BODIES: Mapping[str, Maker] = {
     "desk.merge": _merge,
     "desk.periods": _periods,
     "drafting.ask_counsel": {},
-    "drafting.brief_begin": lambda made: {"source": "jp", "version": _brief_version(made)},
-    "drafting.brief_look": lambda made: {"version": _brief_version(made)},
+    "drafting.brief_begin": lambda world: {"source": "jp", "version": _brief_version(world)},
+    "drafting.brief_look": lambda world: {"version": _brief_version(world)},
     "drafting.brief_step": {"jurisdictions": "eu", "version": "1"},
     "drafting.decide_wording": {"clear": "1", "reason": "It is quoted."},
     "drafting.decide_clause": _release,
@@ -338,12 +341,12 @@ BODIES: Mapping[str, Maker] = {
     "drafting.edit_clause": lambda _made: {**_CLAUSE, "after": "0"},
     "drafting.new_clause": {**_CLAUSE, "id": "jp-another"},
     "drafting.new": lambda _made: {"text": examples.example("brief.toml", datetime.now(UTC).date())},
-    "drafting.publish": lambda made: {"note": "Clearer.", **_edit_text(made)},
+    "drafting.publish": lambda world: {"note": "Clearer.", **_edit_text(world)},
     "drafting.read": {},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
-    "drafting.word": lambda made: {"file": (io.BytesIO(_as_word(made)), "letter.docx")},
+    "drafting.word": lambda world: {"file": (io.BytesIO(_as_word(world)), "letter.docx")},
     "errands.seen": {}, "errands.stop": {},
-    "evidence.notice": lambda made: {"do": "google", made.things["own"]["exhibit_id"]: "2"},
+    "evidence.notice": lambda world: {"do": "google", world.things["own"]["exhibit_id"]: "2"},
     "evidence.several": lambda _made: {
         **{f"exhibit{n}-file": _file(str(n)) for n in range(1, 5)},
         "more1-title_en": "Hero", "more1-captured_at": _now(), "more1-file": _file("hero"),
@@ -377,7 +380,7 @@ BODIES: Mapping[str, Maker] = {
         "kind": "representative", "words": "Representative director", "document_date": "2026-11-01",
         "files": _file("%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n", "extract.pdf"),
     },
-    "members.decide": lambda made: {"decide-shown": _claim_digest(made)},
+    "members.decide": lambda world: {"decide-shown": _claim_digest(world)},
     "members.evidence": {"more-answer": "The president did."},
     "members.hand_over": {"email": "successor@company.example", "name": "Successor"},
     "members.withdraw": {"withdraw-reason": "A mistake."},
@@ -393,7 +396,7 @@ BODIES: Mapping[str, Maker] = {
     "members.resend": {}, "members.revoke": {}, "members.invite_named": {}, "members.set_aside": {},
     "members.reminders": {"remind": "no"}, "members.address": {"email": "another@company.example"},
     "members.seat": {"do": "save", "roles": Role.viewer.value, "authority": "Director"},
-    "members.sisters": lambda made: {"do": "add", "sister": made.things["elsewhere"]["member_id"]},
+    "members.sisters": lambda world: {"do": "add", "sister": world.things["elsewhere"]["member_id"]},
     "members.seats": {"seat": "0" * 32},
     "shell.switch": {"language": "ja"},
     "policy_reports": {},
@@ -409,40 +412,43 @@ BODIES: Mapping[str, Maker] = {
     "signoffs.end_correction": _waiting_correction,
     "signoffs.leave": {"reason": ""},
     "signoffs.lift": _lift,
-    "signoffs.object_to": lambda made: {"shown": _round(made, "corrected_round_id").revision_digest},
+    "signoffs.object_to": lambda world: {"shown": _round(world, "corrected_round_id").revision_digest},
     "signoffs.remind": {"all": "yes"},
     "signoffs.open": _open_vote,
     "signoffs.refuse": {"refuse-reason": "The name is wrong."},
     "signoffs.record": _record,
-    "signoffs.send_back": lambda made: {"back-reason": "It is another company.", "back-shown": _heard_digest(made)},
+    "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _heard_digest(world)},
     "signoffs.sign": _sign,
     "signoffs.tighten": {"visibility": "nothing"},
     "signoffs.withdraw": lambda _made: {"key": new_id(), "shown": "undoes"},
     "works.answer_claim": {"whose": "joint", "share": "1/2"},
-    "works.accept": lambda made: {"submission": made.things["own"]["submission_id"]},
-    "works.accept_several": lambda made: {"submission": made.things["own"]["submission_id"]},
-    "works.confirm": lambda made: {"do": "replace", "shown": _upload_digest(made)},
-    "works.decide_double": lambda made: {"first": "1", "second": "3", "version": _version(made), "do": "two"},
-    "works.delete_row": lambda made: {"version": _version(made)},
+    "works.accept": lambda world: {"submission": world.things["own"]["submission_id"]},
+    "works.accept_several": lambda world: {"submission": world.things["own"]["submission_id"]},
+    "works.confirm": lambda world: {"do": "replace", "shown": _upload_digest(world)},
+    "works.decide_double": lambda world: {"first": "1", "second": "3", "version": _version(world), "do": "two"},
+    "works.delete_row": lambda world: {"version": _version(world)},
     "works.edit_row": _row,
     "works.export": {}, "works.export_submission": {},
     "works.look_for_doubles": {}, "works.mark": {}, "works.new_row": _row,
-    "works.mend": lambda made: {**_mended(made), **_MENDED},
+    "works.mend": lambda world: {**_mended(world), **_MENDED},
     "works.paste": {"table": "Title\tYear\nCloud Station\t2019"},
-    "works.read_again": lambda made: {"shown": _upload_digest(made), "head": "0"},
+    "works.read_again": lambda world: {"shown": _upload_digest(world), "head": "0"},
     "works.remarks": {}, "works.take_out": _mended,
     "works.own_changes": {}, "works.submitted_changes": {},
     "works.remark": {"text": "The year?"},
-    "works.readings": lambda made: {"version": _version(made), "work-1": "シンサク"},
-    "works.return": lambda made: {"submission": made.things["own"]["submission_id"], "reason": "A year."},
+    "works.readings": lambda world: {"version": _version(world), "work-1": "シンサク"},
+    "works.return": lambda world: {"submission": world.things["own"]["submission_id"], "reason": "A year."},
     "works.settle": {"reason": "Both said so."},
-    "works.submit": lambda made: {"version": _version(made), "consent": "public"},
-    "works.undo": lambda made: {"version": _version(made)},
+    "works.submit": lambda world: {"version": _version(world), "consent": "public"},
+    "works.undo": lambda world: {"version": _version(world)},
     "works.upload": lambda _made: {"file": _file(_CSV, "works.csv")},
 }  # fmt: skip
 
 
 def body_for(endpoint: str, made: World) -> dict[str, Any]:
-    """The body for a POST to *endpoint*; a new one each time, for files are read once. `KeyError` if none is given."""
-    given = BODIES[endpoint]
-    return dict(given(made) if callable(given) else given)
+    """Return a new POST body for *endpoint*, since uploads can be read only once.
+
+    Raises `KeyError` if the endpoint has none.
+    """
+    body = BODIES[endpoint]
+    return dict(body(made) if callable(body) else body)

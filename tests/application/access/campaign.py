@@ -1,4 +1,4 @@
-"""A campaign played so that a thing of every kind, in every state that a page asks for, is there."""
+"""Build a campaign that has an object of every kind, in every state that a page requires."""
 
 from __future__ import annotations
 
@@ -48,77 +48,80 @@ _BASIS = members.Basis(members.AuthorityKind.representative, "Representative dir
 FIXED = frozenset(
     {"kind", "edition", "file_kind", "level", "step", "section_id", "block_id", "code", "purpose"}
 )
-"""Parts of an address that are a choice, and no id."""
+"""URL parameters that hold a fixed choice, not an ID."""
 
 
 @dataclass
 class Played:
-    """Ids by the name that they have in an address: what the campaign shares, and each member's own."""
+    """IDs by URL parameter name: those shared by the campaign, and those of each member."""
 
     shared: dict[str, str] = field(default_factory=dict)
     of: dict[str, dict[str, str]] = field(default_factory=dict)
 
 
 def played(app: Flask, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> Played:
-    """A campaign of the members of *acts*, with letters in every state."""
+    """Create a campaign for the members of *acts*, with letters in every state."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
-    made = Played()
-    here = scenario.set_up_campaign(staff, facts, [one.member_id or "" for one in acts], "gojuon")
-    made.shared["campaign_id"] = here.id
-    scenario.add_exhibits(staff, house, here.id, facts)
+    result = Played()
+    campaign = scenario.set_up_campaign(staff, facts, [actor.member_id or "" for actor in acts], "gojuon")
+    result.shared["campaign_id"] = campaign.id
+    scenario.add_exhibits(staff, house, campaign.id, facts)
     for number, act in enumerate(acts):
-        db.run(campaigns.answer, act, campaign_id=here.id, member_id=act.member_id, join=True)
-        given = scenario.give_works(act, here.id, WORKS.format(n=number).encode(), "works.csv")
-        made.of[act.member_id or ""] = {"submission_id": given.id, "number": "1"}
-    made.shared["claim_key"] = db.read(works.claims, staff, campaign_id=here.id)[0].key
-    _other_campaigns(made, staff, acts, facts)
-    _drafting(made, staff, here.id, facts)
-    _discussed(made, staff, acts)
-    _voting(made, staff, acts, here.id, facts)
-    _heard(made, staff, acts, here.id, facts, house)
-    now = [fresh(one) for one in (staff, *acts)]
-    _corrected(made, now[0], now[1:], here.id, facts)
-    _carried(made, now[0], now[1:], here.id, facts)
-    issue = _issued(made, now[0], now[1:], here.id, facts, app)
-    _correspondence(made, now[0], now[1:], issue, house)
-    _people(made, now[0], house)
-    made.shared["exhibit_id"] = _first("exhibit", campaign_id=here.id)
+        db.run(campaigns.answer, act, campaign_id=campaign.id, member_id=act.member_id, join=True)
+        submission = scenario.give_works(act, campaign.id, WORKS.format(n=number).encode(), "works.csv")
+        result.of[act.member_id or ""] = {"submission_id": submission.id, "number": "1"}
+    result.shared["claim_key"] = db.read(works.claims, staff, campaign_id=campaign.id)[0].key
+    _other_campaigns(result, staff, acts, facts)
+    _drafting(result, staff, campaign.id, facts)
+    _discussed(result, staff, acts)
+    _voting(result, staff, acts, campaign.id, facts)
+    _heard(result, staff, acts, campaign.id, facts, house)
+    now = [fresh(actor) for actor in (staff, *acts)]
+    _corrected(result, now[0], now[1:], campaign.id, facts)
+    _carried(result, now[0], now[1:], campaign.id, facts)
+    issue = _issued(result, now[0], now[1:], campaign.id, facts, app)
+    _correspondence(result, now[0], now[1:], issue, house)
+    _people(result, now[0], house)
+    result.shared["exhibit_id"] = _first("exhibit", campaign_id=campaign.id)
     worker.drain(datetime.now(UTC))
-    return made
+    return result
 
 
-def _other_campaigns(made: Played, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> None:
-    """More of the same members: one whose works lists are being written, one where rows of them wait to be
-    mended, one to which they are asked only."""
-    ids = [one.member_id or "" for one in acts]
-    made.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
-    early = made.shared["early_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
-    mending = made.shared["mending_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
+def _other_campaigns(result: Played, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> None:
+    """Add three campaigns: one with draft works lists, one with invalid rows, and one not yet joined."""
+    ids = [actor.member_id or "" for actor in acts]
+    result.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
+    early = result.shared["early_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
+    with_invalid_rows = result.shared["mending_campaign_id"] = scenario.set_up_campaign(
+        staff, facts, ids, "gojuon"
+    ).id
     for act in acts:
-        _to_mend(act, mending)
-        here = {"campaign_id": early, "member_id": act.member_id}
-        db.run(campaigns.answer, act, **here, join=True)
+        _to_mend(act, with_invalid_rows)
+        scope = {"campaign_id": early, "member_id": act.member_id}
+        db.run(campaigns.answer, act, **scope, join=True)
         for number in range(2):
             data = (WORKS + "塩の道,Salt Road,映画,2013\n").format(n=number).encode()
-            kept = db.run(
-                works.keep_upload, act, **here, file_name="works.csv", data=data, result=works.read(data)
+            upload = db.run(
+                works.keep_upload, act, **scope, file_name="works.csv", data=data, result=works.read(data)
             )
-            if number == 0:  # the second waits for its preview to be confirmed
-                db.run(works.confirm_upload, act, **here, shown=kept.id)
-                version = db.read(works.works_list, act, **here).version
-                db.run(works.delete_row, fresh(act), **here, number=2, shown=version)
+            if number == 0:  # The second upload stays unconfirmed.
+                db.run(works.confirm_upload, act, **scope, shown=upload.id)
+                version = db.read(works.works_list, act, **scope).version
+                db.run(works.delete_row, fresh(act), **scope, number=2, shown=version)
 
 
 def _to_mend(act: Actor, campaign_id: str) -> None:
-    here = {"campaign_id": campaign_id, "member_id": act.member_id}
-    db.run(campaigns.answer, act, **here, join=True)
+    scope = {"campaign_id": campaign_id, "member_id": act.member_id}
+    db.run(campaigns.answer, act, **scope, join=True)
     data = (WORKS.format(n=1) + "雲の駅,,映画,20x1\n").encode()
-    kept = db.run(works.keep_upload, act, **here, file_name="works.csv", data=data, result=works.read(data))
-    db.run(works.confirm_upload, act, **here, shown=kept.id)
+    upload = db.run(
+        works.keep_upload, act, **scope, file_name="works.csv", data=data, result=works.read(data)
+    )
+    db.run(works.confirm_upload, act, **scope, shown=upload.id)
 
 
 def fresh(act: Actor) -> Actor:
-    """The same, now."""
+    """Return *act* with its time and step-up proof set to now."""
     at = datetime.now(UTC)
     return replace(act, at=at, proof=StepUpProof(None, "", at))
 
@@ -134,21 +137,21 @@ def _publish(staff: Actor, campaign_id: str, facts: briefs.Brief) -> drafting.Re
     return scenario.publish_draft(staff, campaign_id, facts, "First.")
 
 
-def _drafting(made: Played, staff: Actor, campaign_id: str, facts: briefs.Brief) -> None:
-    """A letter that has two revisions, and no vote."""
+def _drafting(result: Played, staff: Actor, campaign_id: str, facts: briefs.Brief) -> None:
+    """Add a letter with two revisions and no vote."""
     first = _publish(staff, campaign_id, facts)
     _change(staff, first.letter_id, "Soon.")
     copy = db.read(drafting.working_copy, staff, letter_id=first.letter_id)
-    versions = {code: one.version for code, one in copy.items()}
+    versions = {code: draft.version for code, draft in copy.items()}
     second = db.run(drafting.publish, staff, letter_id=first.letter_id, versions=versions, note="Second.")
     _change(staff, first.letter_id, "Very soon.")
-    # A brief that is answered to its end, for the next letter.
+    # A completed brief, for the next letter.
     answers = {"brief": facts.as_json(), "version": 0}
     db.run(wizard.start_again, staff, campaign_id=campaign_id, **answers)
     about = {"kind": holds.LETTER, "thing_id": first.letter_id, "campaign_id": campaign_id}
     held = db.run(holds.hold, staff, **about, text="None of us will license.", language="en")
     assert held is not None
-    made.shared |= {
+    result.shared |= {
         "letter_id": first.letter_id,
         "since": first.id,
         "revision_id": second.id,
@@ -156,9 +159,9 @@ def _drafting(made: Played, staff: Actor, campaign_id: str, facts: briefs.Brief)
     }
 
 
-def _discussed(made: Played, staff: Actor, acts: list[Actor]) -> None:
-    """Each member comments on a passage of that letter and proposes other words, for staff and for others."""
-    campaign_id, revision_id = made.shared["campaign_id"], made.shared["revision_id"]
+def _discussed(result: Played, staff: Actor, acts: list[Actor]) -> None:
+    """Add comments and proposals by each member, both for staff only and for all participants."""
+    campaign_id, revision_id = result.shared["campaign_id"], result.shared["revision_id"]
     db.run(
         policy.set_rules,
         staff,
@@ -168,18 +171,20 @@ def _discussed(made: Played, staff: Actor, acts: list[Actor]) -> None:
     )
     section = db.read(drafting.revision, staff, revision_id=revision_id).document.sections["en"][0]
     place = (section.id, section.blocks[0].id)
-    made.shared |= {"section_id": place[0], "block_id": place[1], "code": "en"}
+    result.shared |= {"section_id": place[0], "block_id": place[1], "code": "en"}
     change = Change(ChangeKind.reword, place, 0, 0, "Now, ")
     at = {"revision_id": revision_id, "language": "en"}
     for act in acts:
-        things = made.of[act.member_id or ""]
+        things = result.of[act.member_id or ""]
         for name, readers in (
             ("", visibility.Audience.staff),
             ("waiting_", visibility.Audience.participants),
         ):
-            said = db.run(comments.comment, act, **at, place=place, quote="", text="Why?", audience=readers)
-            (wanted,) = db.run(proposals.propose, act, **at, changes=[change], reason="", audience=readers)
-            things |= {f"{name}comment_id": said.id, f"{name}proposal_id": wanted.id}
+            comment = db.run(
+                comments.comment, act, **at, place=place, quote="", text="Why?", audience=readers
+            )
+            (proposal,) = db.run(proposals.propose, act, **at, changes=[change], reason="", audience=readers)
+            things |= {f"{name}comment_id": comment.id, f"{name}proposal_id": proposal.id}
         done = db.run(
             comments.comment,
             act,
@@ -194,13 +199,13 @@ def _discussed(made: Played, staff: Actor, acts: list[Actor]) -> None:
 
 
 def _change(staff: Actor, letter_id: str, more: str) -> None:
-    """A sentence more in the longest paragraph of each language."""
+    """Append a sentence to the longest paragraph in each language."""
     copy = db.read(drafting.working_copy, staff, letter_id=letter_id)
-    longest = {code: max(one.text.splitlines(), key=len) for code, one in copy.items()}
+    longest = {code: max(draft.text.splitlines(), key=len) for code, draft in copy.items()}
     texts = {
-        code: one.text.replace(longest[code], f"{longest[code]} {more}", 1) for code, one in copy.items()
+        code: draft.text.replace(longest[code], f"{longest[code]} {more}", 1) for code, draft in copy.items()
     }
-    versions = {code: one.version for code, one in copy.items()}
+    versions = {code: draft.version for code, draft in copy.items()}
     db.run(drafting.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
 
 
@@ -218,8 +223,8 @@ def _sign(act: Actor, round_id: str, decision: str, **more: Any) -> signoffs.Rec
     )  # fmt: skip
 
 
-def _voting(made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
-    """A letter that is voted on; every member has approved it with a reservation."""
+def _voting(result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
+    """Add a letter with an open vote, which every member has approved with a reservation."""
     revision = _publish(staff, campaign_id, facts)
     round_ = _open(staff, revision.letter_id)
     section = next(iter(revision.document.sections.values()))[0].id
@@ -230,21 +235,21 @@ def _voting(made: Played, staff: Actor, acts: list[Actor], campaign_id: str, fac
             "approve_with_reservation",
             reservation={"section_id": section, "text": "Name the release."},
         )
-        own = made.of[act.member_id or ""]
+        own = result.of[act.member_id or ""]
         signed = _first("signoff", round_id=round_.id, member_id=act.member_id)
         own |= {"signoff_id": signed, "reservation_id": _first("reservation", signoff_id=signed)}
-    made.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
+    result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
 
 
 def _heard(
-    made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, house: Any
+    result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, house: Any
 ) -> None:
-    """Two letters that are voted on: of one, staff has recorded every answer; of the other, they wait."""
+    """Add two open votes with offline answers: confirmed in one, awaiting confirmation in the other."""
     colleague = scenario.acting(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
     for name, confirmed in (("heard_id", True), ("waiting_heard_id", False)):
         round_ = _open(staff, _publish(staff, campaign_id, facts).letter_id)
         if confirmed:
-            made.shared["heard_round_id"] = round_.id
+            result.shared["heard_round_id"] = round_.id
         for act in acts:
             now, ballot = fresh(staff), db.read(signoffs.ballot, act, round_id=round_.id)
             entered = db.run(
@@ -253,37 +258,39 @@ def _heard(
                 uploads=[members.Upload("note.txt", b"They approve.")], files=house.files, key=new_id(),
                 consents=CONSENTS,
             )  # fmt: skip
-            made.of[act.member_id or ""][name] = entered.id
+            result.of[act.member_id or ""][name] = entered.id
             if confirmed:
                 db.run(offline.confirm, fresh(colleague), heard_id=entered.id, shown=entered.digest)
 
 
-def _corrected(made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
-    """A vote whose text was corrected; each member may still object, and another correction waits."""
+def _corrected(
+    result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
+) -> None:
+    """Add a vote with a correction that members may still object to, and another that is pending."""
     revision = _publish(staff, campaign_id, facts)
     round_ = _open(staff, revision.letter_id)
     for act in acts:
         _sign(act, round_.id, "approve")
-    colleague = replace(staff, person_id=acts[0].person_id)  # whoever proposes does not confirm
+    colleague = replace(staff, person_id=acts[0].person_id)  # The proposer cannot also confirm.
     for reason in ("A comma.", "Another comma."):
         view = db.read(signoffs.get_round, staff, round_id=round_.id)
         texts = corrected_texts(view, reason)
         shown = {"round_id": view.id, "shown": view.revision_digest}
-        one = db.run(corrections.propose, colleague, **shown, texts=texts, reason=reason)
+        correction = db.run(corrections.propose, colleague, **shown, texts=texts, reason=reason)
         if reason == "A comma.":
             proven = replace(staff, at=datetime.now(UTC))
             db.run(
-                corrections.confirm, proven, round_id=view.id, correction_id=one.id, shown=one.digest,
-                accepted=[finding.key for finding in one.findings], window=timedelta(days=2),
+                corrections.confirm, proven, round_id=view.id, correction_id=correction.id, shown=correction.digest,
+                accepted=[finding.key for finding in correction.findings], window=timedelta(days=2),
             )  # fmt: skip
-    made.shared["corrected_round_id"] = round_.id
+    result.shared["corrected_round_id"] = round_.id
 
 
 def corrected_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
-    """The text of a vote with a comma more in its longest English paragraph that is no demand."""
+    """Return the round's text with a comma added to its longest English paragraph that is not a demand."""
     texts = db.read(lambda session, _act: editable(session, view.revision_id), system_actor(view.opened_at))
-    found = max((one for one in texts["en"].splitlines() if one[:1].isalpha()), key=len)
-    return {"en": texts["en"].replace(found, found.replace(" ", ", ", len(reason) // 8), 1)}
+    longest = max((line for line in texts["en"].splitlines() if line[:1].isalpha()), key=len)
+    return {"en": texts["en"].replace(longest, longest.replace(" ", ", ", len(reason) // 8), 1)}
 
 
 def _decided(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> signoffs.RoundView:
@@ -294,10 +301,10 @@ def _decided(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Br
     return db.run(signoffs.close_round, staff, round_id=round_.id)
 
 
-def _carried(made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
-    """A letter that waits for the officers, and one that waits to be issued."""
-    made.shared["carried_round_id"] = _decided(staff, acts, campaign_id, facts).id
-    made.shared["countersigned_letter_id"] = _countersigned(staff, acts, campaign_id, facts)
+def _carried(result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> None:
+    """Add a letter that awaits countersignatures and one that awaits issue."""
+    result.shared["carried_round_id"] = _decided(staff, acts, campaign_id, facts).id
+    result.shared["countersigned_letter_id"] = _countersigned(staff, acts, campaign_id, facts)
 
 
 def _countersigned(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> str:
@@ -308,16 +315,16 @@ def _countersigned(staff: Actor, acts: list[Actor], campaign_id: str, facts: bri
 
 
 def _issued(
-    made: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, app: Flask
+    result: Played, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, app: Flask
 ) -> str:
-    """A letter that is published, and a sealed one that a member could still join; the first one's id."""
+    """Add a published letter and a sealed one that a member could still join. Return the first's ID."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     sealed, out = (
         scenario.issue(staff, _countersigned(staff, who, campaign_id, facts), house, worker)
         for who in (acts[:1], acts)
     )
     db.run(letters.publish, staff, issue_id=out.id)
-    made.shared |= {
+    result.shared |= {
         "sealed_issue_id": sealed.id, "issue_id": out.id, "reference": out.reference,
         "edition": "public", "file_kind": "letter.pdf", "kind": "csv",
         "position": "0", "level": "0", "step": "law", "purpose": "statement", "tile": "000.p/1",
@@ -325,41 +332,45 @@ def _issued(
     return out.id
 
 
-def _correspondence(made: Played, staff: Actor, acts: list[Actor], issue_id: str, house: Any) -> None:
-    """Deliveries in every state, an answer, and an inquiry of each member."""
+def _correspondence(result: Played, staff: Actor, acts: list[Actor], issue_id: str, house: Any) -> None:
+    """Add deliveries in every state, a response, and an inquiry from each member."""
     states = ("delivery_id", "dispatched_id", "confirmed_id")
     for number, name in enumerate(states):
-        one = db.run(correspondence.prepare_delivery, staff, issue_id=issue_id, channel=Channel.courier, to_text="1 Model Way", note="")  # fmt: skip
-        made.shared[name] = one.id
+        delivery = db.run(correspondence.prepare_delivery, staff, issue_id=issue_id, channel=Channel.courier, to_text="1 Model Way", note="")  # fmt: skip
+        result.shared[name] = delivery.id
         if number > 0:
-            db.run(correspondence.dispatch_delivery, staff, delivery_id=one.id, at=staff.at, tracking="1-2")
+            db.run(
+                correspondence.dispatch_delivery, staff, delivery_id=delivery.id, at=staff.at, tracking="1-2"
+            )
         if number > 1:
             receipt = Attachment("receipt.pdf", house.files.put(b"receipt"))
-            db.run(correspondence.confirm_delivery, staff, delivery_id=one.id, at=staff.at, proof=receipt)
+            db.run(
+                correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
+            )
     demands = db.read(correspondence.demands, staff, issue_id=issue_id)
     answer = db.run(
         correspondence.record_response, staff, issue_id=issue_id, received_at=staff.at, from_text="Addressee",
-        summary="In part.", assessed={one.number: Assessment.refused for one in demands},
+        summary="In part.", assessed={demand.number: Assessment.refused for demand in demands},
         file=Attachment("answer.pdf", house.files.put(b"answer")),
     )  # fmt: skip
-    made.shared["response_id"] = answer.id
+    result.shared["response_id"] = answer.id
     for act in acts:
         raised = db.run(
             correspondence.raise_inquiry,
             act,
-            campaign_id=made.shared["campaign_id"],
+            campaign_id=result.shared["campaign_id"],
             text="Our hero.",
             url=None,
             exhibits=[Attachment("clip.mp4", house.files.put(b"clip"))],
         )
-        made.of[act.member_id or ""]["inquiry_id"] = raised.id
-    db.run(mandates.place_mandate, acts[-1], campaign_id=made.shared["campaign_id"], given=True)
+        result.of[act.member_id or ""]["inquiry_id"] = raised.id
+    db.run(mandates.place_mandate, acts[-1], campaign_id=result.shared["campaign_id"], given=True)
 
 
-def _people(made: Played, staff: Actor, house: Any) -> None:
-    """An invitation, a viewer's seat and a claim of authority of each member."""
-    for number, (member_id, own) in enumerate(made.of.items()):
-        key = f"{number}-{made.shared['campaign_id'][-6:]}"
+def _people(result: Played, staff: Actor, house: Any) -> None:
+    """Add an invitation, a viewer's seat and an authority claim for each member."""
+    for number, (member_id, own) in enumerate(result.of.items()):
+        key = f"{number}-{result.shared['campaign_id'][-6:]}"
         own["invitation_id"] = db.run(
             members.invite, staff, email=f"new-{key}@company.example", name="", roles=[Role.viewer],
             member_id=member_id, authority="",
@@ -370,7 +381,7 @@ def _people(made: Played, staff: Actor, house: Any) -> None:
 
 
 def _redirected(staff: Actor, member_id: str, key: str) -> str:
-    """An invitation whose holder, by the link in the mail, has named a colleague."""
+    """Create an invitation that its recipient has redirected to a colleague."""
     sent = db.run(
         members.invite, staff, email=f"away-{key}@company.example", name="", roles=[Role.viewer],
         member_id=member_id, authority="",
@@ -387,7 +398,7 @@ def _redirected(staff: Actor, member_id: str, key: str) -> str:
 
 
 def _claim(staff: Actor, seat_id: str, house: Any) -> dict[str, str]:
-    """A claim that waits for somebody else of the association, with a document."""
+    """Create an authority claim with a document, pending review by another staff user."""
     claim = db.run(
         members.claim_authority, staff, seat_id=seat_id, basis=_BASIS, files=house.files,
         uploads=[members.Upload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
@@ -396,7 +407,10 @@ def _claim(staff: Actor, seat_id: str, house: Any) -> dict[str, str]:
 
 
 def programs(app: Flask, staff: Actor, member: Actor) -> dict[str, str]:
-    """A token, a member's calendar and a webhook endpoint; last of all, for it would be told of everything."""
+    """Create an API token, a calendar feed and a webhook endpoint.
+
+    Call this last, or the endpoint would be notified of every event.
+    """
     token = db.run(tokens.create, staff, name="Board", valid_for=timedelta(days=9), scopes=list(Scope))
     feed = db.run(tokens.subscribe, member)
     secret = app.extensions["rensho-settings"].secret_key
@@ -405,7 +419,7 @@ def programs(app: Flask, staff: Actor, member: Actor) -> dict[str, str]:
 
 
 def _seat_of(member_id: str, key: str) -> str:
-    """The seat of somebody who only reads."""
+    """Create a user with a viewer's seat and return the seat's ID."""
     system = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person, system, email=f"seat-{key}@company.example", name="Someone", language="en"
@@ -414,24 +428,24 @@ def _seat_of(member_id: str, key: str) -> str:
 
 
 def _staff(name: str) -> members.SeatView:
-    """The seat of one more case manager."""
+    """Create another case manager and return their seat."""
     system = system_actor(datetime.now(UTC))
     person = db.run(identity.create_person, system, email=f"{name}@fca.example", name=name, language="en")
     return db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
 
 
 def errands_of(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
-    """An errand of a person that waits, and one that has made a file."""
+    """Create two background tasks for a user: one queued, and one finished with a file."""
     act = replace(system_actor(datetime.now(UTC)), person_id=person_id, member_id=member_id)
-    made = {}
+    ids = {}
     for name in ("errand_id", "done_errand_id"):
-        made[name] = db.run(
+        ids[name] = db.run(
             tasks.ask, act, kind="test", key=name, title=msg("Read “%(name)s”", name="works.csv"), payload={},
             steps=(tasks.Step(msg("Read the file"), 1),),
         )  # fmt: skip
     file = {
         "digest": app.extensions["rensho-passing"].put(b"made"),
-        "id": made["done_errand_id"],
+        "id": ids["done_errand_id"],
         "at": act.at,
     }
     table = db.Base.metadata.tables["errand"]
@@ -442,4 +456,4 @@ def errands_of(app: Flask, person_id: str, member_id: str | None) -> dict[str, s
                 file_name="works.csv", file_type="text/csv", file_size=4,
             )
         )  # fmt: skip
-    return made
+    return ids

@@ -1,4 +1,4 @@
-"""Every route as everybody, to everything: what is answered, as a table."""
+"""Build the access matrix: the status code of every route, for every persona and ownership."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.application.access.world import PERSONAS, World, sign_in
 
 TABLE: Final = Path(__file__).with_name("matrix.csv")
 OWNERSHIPS: Final = ("own", "other", "elsewhere", "none", "mixed")
-"""*mixed*: an address of which one part is the own company's, and another is not."""
+"""``mixed`` is a URL in which one parameter belongs to the persona's company and another does not."""
 COMPANYS: Final = frozenset(
     {
         "member_id", "submission_id", "signoff_id", "reservation_id", "inquiry_id", "invitation_id", "seat_id",
@@ -30,7 +30,7 @@ COMPANYS: Final = frozenset(
         "comment_id", "proposal_id", "heard_id",
     }
 )  # fmt: skip
-"""Parts of an address that name a thing of one company, or of one person."""
+"""URL parameters that identify an object of one company or user."""
 EVERYBODYS: Final = frozenset(
     {
         "token_id",
@@ -46,7 +46,7 @@ EVERYBODYS: Final = frozenset(
         "clause_id",
     }
 )
-"""Parts of an address that name a thing of no campaign."""
+"""URL parameters that identify an object outside any campaign."""
 _EARLY: Final = {"campaign_id": "early_campaign_id"}
 _CORRECTED: Final = {"round_id": "corrected_round_id"}
 _MENDING: Final = {"campaign_id": "mending_campaign_id"}
@@ -111,17 +111,17 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
         _EARLY,
     ),
 }
-"""Where an act needs a thing in another state than that which goes by the part's name."""
+"""By endpoint, substitutes for URL parameters whose default object is in the wrong state."""
 
 
 Looks = Callable[[str, str, TestResponse], None]
-"""What is done with an answer: persona, address, answer."""
+"""Callback that inspects a response: ``(persona, url, response)``."""
 _ASKED = count()
 
 
 @dataclass(frozen=True)
 class Line:
-    """One route and method: its cells by persona and ownership, where the route knows that ownership."""
+    """One route and method, with its status codes by persona and applicable ownership."""
 
     endpoint: str
     method: str
@@ -134,11 +134,15 @@ class Line:
 
 
 def routes(made: World) -> list[tuple[Rule, str]]:
-    """Every route with each of its methods; HEAD is compared with GET, and OPTIONS says what there is.
+    """Return every route with each of its methods, except HEAD and OPTIONS.
 
-    Without what a token sends JSON to: it is no form, and tests/api goes through all of it.
+    API writes that need a token are left out: they take JSON, not forms, and tests/api covers them.
     """
-    by_token = {f"v1.{name}" for name, one in OPERATIONS.items() if one.scope and one.method != "GET"}
+    by_token = {
+        f"v1.{name}"
+        for name, operation in OPERATIONS.items()
+        if operation.scope and operation.method != "GET"
+    }
     return [
         (rule, method)
         for rule in sorted(made.app.url_map.iter_rules(), key=lambda rule: (rule.endpoint, rule.rule))
@@ -148,13 +152,13 @@ def routes(made: World) -> list[tuple[Rule, str]]:
 
 
 def ownerships(rule: Rule) -> tuple[str, ...]:
-    """Which of `OWNERSHIPS` make a difference to this route's address."""
+    """Return the `OWNERSHIPS` that change this route's URL."""
     parts = rule.arguments - FIXED - {"name" if rule.endpoint == "desk.export_figures" else ""}
     if not parts:
         return ("own",)
     if parts <= EVERYBODYS:
         return ("own", "none")
-    found = [
+    applicable = [
         "own",
         "other" if parts & COMPANYS else "",
         "elsewhere",
@@ -162,12 +166,12 @@ def ownerships(rule: Rule) -> tuple[str, ...]:
         "mixed" if len(parts - {"number"}) > 1 else "",
     ]
     if parts <= {"session_id", "errand_id", "passkey_id", "link_id"}:
-        found.remove("elsewhere")
-    return tuple(one for one in found if one)
+        applicable.remove("elsewhere")
+    return tuple(ownership for ownership in applicable if ownership)
 
 
 def addresses(made: World, rule: Rule, persona: str, whose: str) -> list[str]:
-    """The addresses of *rule* for things of *whose*; several only for ``mixed``."""
+    """Return the URLs of *rule* for the ownership *whose*. Only ``mixed`` gives more than one."""
     names = {part: IN_STATE.get(rule.endpoint, {}).get(part, part) for part in rule.arguments}
 
     def given(whose: str) -> dict[str, str]:
@@ -197,17 +201,17 @@ def ask(
     address: str,
     body: Callable[[str, World], object] = body_for,
 ) -> TestResponse:
-    """One request; for a POST with what whoever may do it would send."""
+    """Send one request as *persona*. A POST gets a valid body."""
     client, number = sign_in(made, persona), next(_ASKED)
-    # Each from another network of this machine, so that no limit of attempts is met.
-    whence = {"REMOTE_ADDR": f"127.{1 + number // 250}.{1 + number % 250}.1"}
+    # Use a different loopback subnet for each request, to avoid rate limits.
+    environ = {"REMOTE_ADDR": f"127.{1 + number // 250}.{1 + number % 250}.1"}
     if method != "POST":
-        return client.open(address, method=method, environ_overrides=whence)
-    return client.post(address, data=body(rule.endpoint, made), environ_overrides=whence)
+        return client.open(address, method=method, environ_overrides=environ)
+    return client.post(address, data=body(rule.endpoint, made), environ_overrides=environ)
 
 
 def line(made: World, rule: Rule, method: str, looks: Looks | None = None) -> Line:
-    """The cells of one route, as walked; *looks* is shown everybody's own page."""
+    """Request a route as every persona and return its row. *looks* gets each ``own`` response."""
     cells: dict[str, dict[str, str]] = {}
     for persona in PERSONAS:
         cells[persona] = {}
@@ -222,8 +226,8 @@ def line(made: World, rule: Rule, method: str, looks: Looks | None = None) -> Li
     return Line(rule.endpoint, method, rule.rule, cells)
 
 
-class undone:  # noqa: N801 - it reads as what happens to everything written in it
-    """Within it nothing is kept: every transaction is carried out to its end, and then taken back."""
+class undone:  # noqa: N801
+    """A context manager in which every transaction runs to the end and is then rolled back."""
 
     def __enter__(self) -> Self:
         self._commit = db.transactions._commit
@@ -241,25 +245,25 @@ class undone:  # noqa: N801 - it reads as what happens to everything written in 
         db.transactions._commit = self._commit
 
 
-# --- the table ------------------------------------------------------------------------------------
+# --- CSV file ---
 
 
 def written(lines: Iterable[Line]) -> str:
-    """The table as a file."""
+    """Return the matrix as CSV text."""
     import io
 
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(["endpoint", "method", "address", "whose", *PERSONAS])
-    for one in sorted(lines, key=lambda one: one.key):
-        whose = list(one.cells[PERSONAS[0]])
-        cells = ["/".join(one.cells[persona].values()) for persona in PERSONAS]
-        writer.writerow([one.endpoint, one.method, one.address, "/".join(whose), *cells])
+    for row in sorted(lines, key=lambda row: row.key):
+        whose = list(row.cells[PERSONAS[0]])
+        cells = ["/".join(row.cells[persona].values()) for persona in PERSONAS]
+        writer.writerow([row.endpoint, row.method, row.address, "/".join(whose), *cells])
     return text.getvalue()
 
 
 def table(path: Path = TABLE) -> Iterator[Line]:
-    """The lines of the table in the repository."""
+    """Yield the rows of the checked-in matrix."""
     with path.open(encoding="utf-8", newline="") as file:
         for row in csv.DictReader(file):
             whose = row["whose"].split("/")
@@ -268,6 +272,6 @@ def table(path: Path = TABLE) -> Iterator[Line]:
 
 
 def access(made: World, endpoint: str) -> str:
-    """What the route declares: a permission, or ``public``."""
+    """Return the access that a route declares: a permission, or ``public``."""
     with made.app.app_context():
         return str(access_of(endpoint) or "")

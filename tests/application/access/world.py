@@ -1,7 +1,7 @@
-"""Two companies, two campaigns, and one thing of every kind for each: what the access matrix is walked in.
+"""Fixture data for the access matrix: two campaigns, and an object of every kind for each company.
 
-``own`` is the company of the personas, ``other`` a company of the same campaign, ``elsewhere`` what belongs to a
-campaign in which the own company is not, ``none`` what does not exist.
+The ownerships are ``own`` (the personas' company), ``other`` (another company in the same campaign),
+``elsewhere`` (a campaign that the personas' company is not in) and ``none`` (does not exist).
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ OWNERSHIPS = ("own", "other", "elsewhere", "none")
 MEMBERS_ALONE = tuple(role.value for role in Role if role in MEMBER_ROLES)
 STAFF_ALONE = tuple(role.value for role in Role if role in STAFF_ROLES)
 PERSONAS = ("anonymous", "no seat", "ended seat", "disabled", *MEMBERS_ALONE, *STAFF_ALONE)
-"""Strangers of four kinds, and everybody who holds one role and no other."""
+"""Four kinds of user without access, and one user for each single role."""
 PASSWORD = scenario.PASSWORD
 NOTHING = "0" * 32
 PERSONAL = ("session_id", "errand_id", "done_errand_id", "passkey_id", "link_id")
@@ -46,7 +46,7 @@ PERSONAL = ("session_id", "errand_id", "done_errand_id", "passkey_id", "link_id"
 
 @dataclass(frozen=True)
 class Persona:
-    """Somebody of the matrix: a person and the seat acted from, as far as there is one."""
+    """A user in the matrix and the seat they act from, if any."""
 
     name: str
     person_id: str | None = None
@@ -55,7 +55,7 @@ class Persona:
 
 @dataclass
 class World:
-    """The application and what is in it: ids by ownership and name, and by persona where it is the person's own."""
+    """The application and the IDs of its objects, by ownership or, for personal objects, by persona."""
 
     app: Flask
     database: db.Database
@@ -65,7 +65,7 @@ class World:
     cookies: dict[str, str] = field(default_factory=dict)
 
     def thing(self, persona: str, whose: str, name: str) -> str:
-        """The id that stands for *name* in an address, of *whose* as *persona* sees it."""
+        """Return the value of the URL parameter *name* for the ownership *whose*, relative to *persona*."""
         if name in self.personal[persona] and whose != "none":
             return self.personal[persona if whose == "own" else "colleague"][name]
         return self.things[whose][name]
@@ -73,33 +73,33 @@ class World:
 
 @contextmanager
 def world(folder: Path, url: str = "") -> Iterator[World]:
-    """The world, made through the use cases of every room; its database (SQLite, or that at *url*) is in use."""
-    with _opened(folder, url) as made:
-        db.migrate(made.database)
-        _fill(made)
-        _let_in(made)
-        yield made
+    """Build the world through the use cases, and make its database (SQLite, or *url*) the current one."""
+    with _opened(folder, url) as state:
+        db.migrate(state.database)
+        _fill(state)
+        _let_in(state)
+        yield state
 
 
 @contextmanager
 def kept_world(folder: Path) -> Iterator[World]:
-    """The world as it was left in *folder*; made there if there is none. Each time with new sessions."""
+    """Open the world saved in *folder*, building it first if necessary. Sessions are always new."""
     notes = folder / "world.json"
     if not notes.exists():
         folder.mkdir(parents=True, exist_ok=True)
-        with world(folder) as made:
-            personas = {name: asdict(one) for name, one in made.personas.items()}
-            notes.write_text(json.dumps([personas, made.things, made.personal]))
-    with _opened(folder) as made:
-        personas, made.things, made.personal = json.loads(notes.read_text())
-        made.personas = {name: Persona(**one) for name, one in personas.items()}
-        _let_in(made)
-        yield made
+        with world(folder) as state:
+            personas = {name: asdict(persona) for name, persona in state.personas.items()}
+            notes.write_text(json.dumps([personas, state.things, state.personal]))
+    with _opened(folder) as state:
+        personas, state.things, state.personal = json.loads(notes.read_text())
+        state.personas = {name: Persona(**persona) for name, persona in personas.items()}
+        _let_in(state)
+        yield state
 
 
 @contextmanager
 def _opened(folder: Path, url: str = "") -> Iterator[World]:
-    """The application on what is in *folder*."""
+    """Open the application on the data in *folder*."""
     settings = Settings(
         data_dir=folder,
         database_url=url or f"sqlite:///{folder / 'rensho.db'}",
@@ -108,18 +108,18 @@ def _opened(folder: Path, url: str = "") -> Iterator[World]:
     )
     app = create_app(settings)
     app.testing = True
-    app.extensions["csrf"].protect = _take_any_form  # the forms' token has tests of its own
-    vouch(app)  # that binding acts ask for a proof has tests of its own
-    made = World(app, db.current())
+    app.extensions["csrf"].protect = _take_any_form  # CSRF has its own tests.
+    vouch(app)  # Step-up authentication has its own tests.
+    state = World(app, db.current())
     try:
-        yield made
+        yield state
     finally:
         db.use(None)
-        made.database.dispose()
+        state.database.dispose()
 
 
 def _let_in(made: World) -> None:
-    """Everybody who can be is signed in."""
+    """Sign in every persona that has an account."""
     made.cookies = {
         name: _cookie(made, persona) for name, persona in made.personas.items() if persona.person_id
     }
@@ -130,7 +130,7 @@ def _take_any_form(**_options: bool) -> None:
 
 
 def sign_in(made: World, name: str) -> FlaskClient:
-    """A browser in which the persona is signed in: each time a new one, with the same session."""
+    """Return a new test client with the persona's existing session."""
     client = made.app.test_client()
     if made.personas[name].person_id is not None:
         client.set_cookie("rensho", made.cookies[name])
@@ -159,7 +159,7 @@ def _set_disabled(person_id: str, at: datetime | None) -> None:
         session.execute(sa.update(person).where(person.c.id == person_id).values(disabled_at=at))
 
 
-# --- filling --------------------------------------------------------------------------------------
+# --- Fixture data ---
 
 
 def _fill(made: World) -> None:
@@ -186,14 +186,14 @@ def _fill(made: World) -> None:
     }
     _people(made, system, companies["own"])
     facts = briefs.read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
-    here = campaign.played(made.app, staff, [acting["own"], acting["other"]], facts)
-    there = campaign.played(made.app, staff, [acting["other"], acting["elsewhere"]], facts)
+    first = campaign.played(made.app, staff, [acting["own"], acting["other"]], facts)
+    second = campaign.played(made.app, staff, [acting["other"], acting["elsewhere"]], facts)
     made.things = {
-        "own": {**here.shared, **here.of[companies["own"]], "member_id": companies["own"]},
-        "other": {**here.shared, **here.of[companies["other"]], "member_id": companies["other"]},
+        "own": {**first.shared, **first.of[companies["own"]], "member_id": companies["own"]},
+        "other": {**first.shared, **first.of[companies["other"]], "member_id": companies["other"]},
         "elsewhere": {
-            **there.shared,
-            **there.of[companies["elsewhere"]],
+            **second.shared,
+            **second.of[companies["elsewhere"]],
             "member_id": companies["elsewhere"],
         },
     }
@@ -203,11 +203,11 @@ def _fill(made: World) -> None:
         things["person_id"] = _person_of(things["seat_id"])
         things["seatless_person_id"] = _seatless(system, whose)
         things["mailed_token"] = "no-such-token"
-    made.things["own"]["twin_id"] = _company(staff, "twin", 4)  # takes part in nothing
+    made.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
     fixed = {**_files(made), **campaign.programs(made.app, campaign.fresh(staff), acting["own"])}
     for whose in ("own", "other", "elsewhere"):
         made.things[whose] |= fixed
-    made.things["own"]["token"], made.things["other"]["token"] = _tokens(made, here)
+    made.things["own"]["token"], made.things["other"]["token"] = _tokens(made, first)
     made.things["none"] = {
         name: "4242" if value.isdigit() else "NONE-2000-0001" if name == "reference" else NOTHING
         for name, value in made.things["own"].items()
@@ -219,17 +219,17 @@ def _fill(made: World) -> None:
 
 
 def _files(made: World) -> dict[str, str]:
-    """Parts of addresses of files: of the log, of static files, of the inbox."""
+    """Return URL parameters for log files, static files and inbox messages."""
     outbox = made.app.extensions["rensho-settings"].outbox_dir
     return {
         "position": "0", "level": "0", "step": "law", "tile": "000.p/1", "filename": "vendor/VENDOR.toml", "figure": "quorum",
         "name": min(made.app.extensions["rensho-assets"]), "message_id": min(outbox.glob("*.eml")).stem,
-        "clause_id": next(one.id for one in library() if one.verified_on is None), "outgoing_id": _returned(),
+        "clause_id": next(clause.id for clause in library() if clause.verified_on is None), "outgoing_id": _returned(),
     }  # fmt: skip
 
 
 def _returned() -> str:
-    """A message that did not arrive."""
+    """Mark a sent message as bounced and return its ID."""
     with db.transaction() as session:
         query = "SELECT max(id) FROM message WHERE template = 'campaigns/invited' AND state = 'sent'"
         message_id = str(session.scalar(sa.text(query)))
@@ -239,7 +239,7 @@ def _returned() -> str:
 
 
 def _tokens(made: World, here: campaign.Played) -> tuple[str, str]:
-    """The tokens in the links of the two invitations of a campaign, as they were mailed."""
+    """Return the tokens that were emailed in a campaign's two invitations."""
     mailed = scenario._tokens_mailed(made.app.extensions["rensho-settings"].outbox_dir)
     key = here.shared["campaign_id"][-6:]
     first, second = (mailed[f"new-{number}-{key}@company.example"][-1] for number in range(2))
@@ -258,7 +258,7 @@ def _company(staff: Actor, name: str, number: int) -> str:
 
 
 def _seatless(system: Actor, name: str) -> str:
-    """Somebody who acts for nobody any more, and may be erased."""
+    """Create a user who has no seat and can therefore be erased."""
     return db.run(
         identity.create_person, system, email=f"gone@{name}.example", name=f"Gone {name}", language="en"
     ).id
@@ -285,7 +285,7 @@ def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]
 
 
 def _people(made: World, system: Actor, own: str) -> None:
-    """Everybody of `PERSONAS`, and a colleague whose personal things are not theirs."""
+    """Create the `PERSONAS`, and a colleague whose personal objects they must not see."""
     made.personas["anonymous"] = Persona("anonymous")
     for name in ("no seat", "ended seat", "disabled", *MEMBERS_ALONE, "colleague"):
         roles = [Role(name)] if name in MEMBERS_ALONE else [Role.viewer]
@@ -299,7 +299,7 @@ def _people(made: World, system: Actor, own: str) -> None:
 
 
 def _personal(made: World) -> None:
-    """Sessions and errands: each person's own, whatever the company."""
+    """Create each user's personal objects: a session, a passkey, an SSO link and background tasks."""
     for name, persona in made.personas.items():
         made.personal[name] = dict.fromkeys(PERSONAL, NOTHING)
         if persona.person_id is not None:
@@ -315,23 +315,23 @@ def _personal(made: World) -> None:
 
 
 def _provider(member_id: str, name: str) -> str:
-    """A company's identity provider; nobody answers at its address."""
+    """Create an identity provider for a company. Nothing listens at its URL."""
     with db.transaction() as session:
-        made = insert(
+        row = insert(
             session, "oidc_provider", member_id=member_id, name=name, issuer=f"https://127.0.0.1:1/{name}",
             domains=[f"{name}.example"], disabled_at=None,
             secret=box("s" * 40, "oidc").encrypt(b"secret"),
         )  # fmt: skip
-        return str(made["id"])
+        return str(row["id"])
 
 
 def _link(provider_id: str, person_id: str) -> str:
     with db.transaction() as session:
-        made = insert(
+        row = insert(
             session, "oidc_identity", provider_id=provider_id, person_id=person_id, issuer="https://127.0.0.1:1/own",
             subject=person_id,
         )  # fmt: skip
-        return str(made["id"])
+        return str(row["id"])
 
 
 def _passkey(person_id: str) -> str:
