@@ -1,1 +1,1 @@
-"""What every room may know: sentences, errors, acts, states and digests."""
+"""Building blocks that any package may import: messages, errors, actors, state machines, digests."""

@@ -1,6 +1,7 @@
-"""Who does something, for whom, when, and how freshly proven; and who may do what.
+"""The actor (request context), step-up authentication proofs, and the permission check.
 
-One `Permission` enum and one `POLICY` table: routes, menus, use cases and the help page read these.
+Routes, menus, use cases and the help page all rely on the same `Permission` enum and `POLICY` table in
+`portal.core.permissions`.
 """
 
 from __future__ import annotations
@@ -26,9 +27,9 @@ from portal.core.permissions import (
 
 
 class FactorKind(StrEnum):
-    """With what somebody proves who they are."""
+    """A kind of authentication factor."""
 
-    password = "password"  # noqa: S105 - the name of a kind
+    password = "password"  # noqa: S105 - the name of a factor kind, not a password
     passkey = "passkey"
     totp = "totp"
     recovery = "recovery"
@@ -36,12 +37,15 @@ class FactorKind(StrEnum):
 
 
 SECOND_FACTORS: Final = frozenset({FactorKind.passkey, FactorKind.totp, FactorKind.recovery})
-"""What makes a sign-in one with two factors. A passkey is two by itself: the device, and what unlocks it."""
+"""Factors that make a sign-in two-factor. A passkey alone counts as two: the device and its unlock."""
 
 
 @dataclass(frozen=True)
 class Factor:
-    """A factor that was given at a time (UTC). *detail*: issuer and subject of OIDC, name of a passkey."""
+    """An authentication factor and the time (UTC) at which it was presented.
+
+    *detail* holds the OIDC issuer and subject, or the name of the passkey.
+    """
 
     kind: FactorKind
     at: datetime
@@ -49,32 +53,34 @@ class Factor:
 
 
 def step_up_binding(*parts: str | None) -> str:
-    """What a proof is about, as one digest of its *parts* (ids, digests of what was shown)."""
+    """Return the digest that binds a step-up proof to *parts* (ids, digests of displayed content)."""
     return digest_of(list(parts))
 
 
 def about_typed(about: str, *typed: Iterable[str]) -> str:
-    """What a proof is about where the person types part of it: *about* what stands fast, and what was typed.
+    """Return a step-up binding that covers both fixed data (*about*) and the user's form input.
 
-    Each of *typed* is what one field holds, one value or several in any order. Letter case, width and blanks
-    around make no difference, as for the address that is invited (`identity.addresses.address_key`).
+    Each item of *typed* holds the values of one field, in any order. Case, character width and surrounding
+    whitespace are ignored, as they are for an invited email address (`address_key`).
     """
-    return step_up_binding(about, *("\n".join(sorted({_plain(one) for one in values})) for values in typed))
+    return step_up_binding(
+        about, *("\n".join(sorted({_plain(value) for value in values})) for values in typed)
+    )
 
 
 def _plain(text: str) -> str:
-    """Text as two fields are compared: NFKC, casefolded, trimmed, without control characters."""
+    """Normalize text for comparison: apply NFKC, casefold, remove control characters and trim."""
     folded = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
-    return "".join(one for one in folded if unicodedata.category(one) != "Cc").strip()
+    return "".join(char for char in folded if unicodedata.category(char) != "Cc").strip()
 
 
 @dataclass(frozen=True)
 class StepUpProof:
-    """That the acting person has just proved who they are, for one act only.
+    """Evidence that the user has just re-authenticated for one specific action.
 
-    *permission* is what is done, *about* the digest (or id) it is done to: a proof given for one text
-    is none for another. None as *permission* is a proof of everything; only a rehearsal has one, which
-    holds everybody's seats in an installation that is thrown away.
+    *permission* is the action and *about* is the digest (or id) of its target, so a proof given for one text
+    is not valid for another. A *permission* of None covers everything. Only a rehearsal uses that, because it
+    holds every seat in a disposable installation.
     """
 
     permission: Permission | None
@@ -83,18 +89,17 @@ class StepUpProof:
     factors: tuple[Factor, ...] = ()
 
     def covers(self, permission: Permission, about: str) -> bool:
-        """Whether it was given for just this."""
+        """Return whether the proof is valid for this permission and target."""
         return self.permission is None or (self.permission is permission and self.about == about)
 
 
 @dataclass(frozen=True)
 class Actor:
-    """One act of one person from one seat (or of the system), at one time.
+    """The context of one action: who performs it (a person or the system), from which seat, and when.
 
-    ``at`` is an aware datetime in UTC. ``member_id`` is the member acted for, and None for the
-    association itself. ``factors`` are those of the sign-in, ``proof`` is the one given for this act.
-    ``authority`` is the basis on which the person may act, in the words in which it was recorded with
-    the seat.
+    ``at`` is an aware datetime in UTC. ``member_id`` is the member being represented, or None for the
+    association. ``factors`` are those used at sign-in, and ``proof`` is the step-up proof for this action.
+    ``authority`` is the person's basis for acting, worded as it was recorded with the seat.
     """
 
     at: datetime
@@ -112,11 +117,11 @@ class Actor:
 
     @property
     def is_staff(self) -> bool:
-        """Whether the seat is one of the association (the system counts as such)."""
+        """Whether the seat belongs to the association. The system counts as staff."""
         return self.member_id is None and bool(self.roles & (STAFF_ROLES | {Role.system}))
 
     def may(self, permission: Permission) -> bool:
-        """Whether the seat's roles allow it, whatever the age of the proof (for menus)."""
+        """Return whether the seat's roles grant *permission*, ignoring step-up. Used for menus."""
         return Role.system in self.roles or bool(POLICY[permission].roles & self.roles)
 
 
@@ -128,13 +133,13 @@ def require_permission(
     about: str = "",
     to_look: bool = False,
 ) -> None:
-    """Stop unless the act may do this; with *member_id*, to a thing of that member.
+    """Check that the actor has *permission*, and may access the data of *member_id* if it is given.
 
-    *about* is the digest or id of what it is done to, for acts that need a proof bound to it.
-    *to_look*: for the page that shows what would be done; there no proof is needed.
+    *about* is the digest or id of the target, for actions that need a step-up proof bound to it. Pass
+    *to_look* on a page that only previews the action; no proof is required then.
 
-    Raises `NotFound` where the thing is another member's (its existence is not told), `Forbidden`
-    where the role is missing, `ProofNeeded` where the proof is none of this act, or too old.
+    Raises `NotFound` if the target belongs to another member (to hide its existence), `Forbidden` if the
+    actor lacks the role, and `StepUpRequiredError` if the proof is missing, too old or for another action.
     """
     if Role.system in act.roles:
         return
@@ -151,7 +156,7 @@ def require_permission(
 
 
 def system_actor(at: datetime, language: str = "en") -> Actor:
-    """The portal's own act: the worker's, the command line's; with the id of the request that it comes of."""
+    """Return the actor for the worker and the command line, carrying the current correlation id."""
     return Actor(
         at=at,
         person_id=None,

@@ -1,6 +1,6 @@
-"""Which request all of this comes from: one id from the click to the jobs and mails that it caused.
+"""Correlation ids: trace jobs and emails back to the request that caused them.
 
-It belongs to what a thread is doing at the moment, so that every line that is logged meanwhile has it.
+The id is stored in a context variable, so that every log record written in the meantime includes it.
 """
 
 from __future__ import annotations
@@ -13,13 +13,13 @@ _cause: ContextVar[str | None] = ContextVar("rensho_cause", default=None)
 
 
 def cause() -> str | None:
-    """The id of the request that the present work comes from (32 hexadecimal digits); None outside of any."""
+    """Return the id of the originating request (32 hex digits), or None if there is none."""
     return _cause.get()
 
 
 @contextmanager
 def caused_by(request_id: str) -> Iterator[None]:
-    """Say that what is done in this block comes from *request_id*."""
+    """Use *request_id* as the correlation id within the block."""
     token = _cause.set(request_id)
     try:
         yield

@@ -1,4 +1,4 @@
-"""Digests: ``sha256:`` and 64 hexadecimal digits, over RFC 8785 canonical JSON or over bytes."""
+"""SHA-256 digests of bytes or canonical JSON (RFC 8785), written as ``sha256:`` and 64 hex digits."""
 
 from __future__ import annotations
 
@@ -13,25 +13,26 @@ _PLAIN: Final = json.JSONEncoder(ensure_ascii=False, sort_keys=True, separators=
 
 
 def canonical(value: Any) -> bytes:
-    """*value* as canonical JSON (RFC 8785), UTF-8.
+    """Serialize *value* as canonical JSON (RFC 8785) in UTF-8.
 
-    Raises `rfc8785.CanonicalizationError` for what JSON cannot hold (NaN, integers beyond 2**53-1).
+    Raises `rfc8785.CanonicalizationError` for values that JSON cannot represent (NaN, integers above
+    2**53-1).
     """
     if _is_plain(value):
-        with suppress(UnicodeEncodeError):  # a lone surrogate, which is refused below
+        with suppress(UnicodeEncodeError):  # A lone surrogate; rfc8785 rejects it below.
             return _PLAIN.encode(value).encode()
     return rfc8785.dumps(value)
 
 
 def _is_plain(value: Any) -> bool:
-    """Whether the standard library, several times as quick, writes *value* as RFC 8785 does.
+    """Return whether the much faster `json` module gives the same output for *value* as RFC 8785.
 
-    They differ in fractions (§3.2.2.3), and in the order of names beyond ASCII (§3.2.3).
+    They differ for floats (§3.2.2.3) and in the order of non-ASCII keys (§3.2.3).
     """
     kind = type(value)
     if kind is dict:
-        for name, one in value.items():
-            if not (type(name) is str and name.isascii() and (type(one) is str or _is_plain(one))):
+        for name, item in value.items():
+            if not (type(name) is str and name.isascii() and (type(item) is str or _is_plain(item))):
                 return False
         return True
     if kind is list:
@@ -40,10 +41,10 @@ def _is_plain(value: Any) -> bool:
 
 
 def digest_of(value: Any) -> str:
-    """The digest of a JSON value: SHA-256 over its canonical form."""
+    """Return the SHA-256 digest of a JSON value in canonical form."""
     return digest_bytes(canonical(value))
 
 
 def digest_bytes(data: bytes) -> str:
-    """The digest of a file's bytes."""
+    """Return the SHA-256 digest of raw bytes, such as a file's content."""
     return "sha256:" + hashlib.sha256(data).hexdigest()

@@ -1,7 +1,7 @@
-"""What is kept so that only this installation can read it: encrypted under a key of its secret.
+"""Encrypt data at rest with keys derived from the installation's secret.
 
-While the secret is being changed there are two: what is written goes under the first, what is read may be
-under either (docs/security/keys-and-data.md). Everything that takes a secret takes one text or several.
+During key rotation there are two secrets: the first encrypts, and either can decrypt (see
+docs/security/keys-and-data.md). Every function that takes a secret accepts one string or a tuple.
 """
 
 from __future__ import annotations
@@ -12,19 +12,24 @@ from hashlib import sha256
 from cryptography.fernet import Fernet, MultiFernet
 
 Secrets = str | tuple[str, ...]
-"""The installation's secret; several while it is being changed, that of today first."""
+"""The installation's secret, or several during key rotation with the current one first."""
 
 
 def first(secrets: Secrets) -> str:
-    """The secret of today."""
+    """Return the secret that is used for new data."""
     return secrets if isinstance(secrets, str) else secrets[0]
 
 
 def box(secrets: Secrets, purpose: str) -> MultiFernet:
-    """Encrypts and decrypts for one *purpose* (AES-128-CBC and HMAC-SHA-256, Fernet); ``rotate`` renews."""
-    return MultiFernet([_key(one, purpose) for one in ((secrets,) if isinstance(secrets, str) else secrets)])
+    """Return a Fernet cipher (AES-128-CBC with HMAC-SHA-256) for *purpose*.
+
+    Its ``rotate`` method re-encrypts a value under the current secret.
+    """
+    return MultiFernet(
+        [_key(secret, purpose) for secret in ((secrets,) if isinstance(secrets, str) else secrets)]
+    )
 
 
 def _key(secret: str, purpose: str) -> Fernet:
-    # Derived, so that the same setting never serves two purposes with the same key.
+    # Derive a key per purpose, so that no key is used for two purposes.
     return Fernet(base64.urlsafe_b64encode(sha256(f"rensho/{purpose}/1\n{secret}".encode()).digest()))

@@ -1,8 +1,8 @@
-"""What may be refused, and in which words.
+"""Exceptions for expected failures that are reported to the user.
 
-Each refusal carries the HTTP status and a stable code for machines, and a sentence for people that
-says what is wrong and what to do. `portal.web.responses` and `portal.cli` turn them into a page,
-a problem+json or a line; nobody else catches them to hide them.
+Each has an HTTP status, a stable machine-readable code, and a translatable message that explains what is
+wrong and what to do. `portal.web.responses` and `portal.cli` turn them into a page, a problem+json response
+or a line of output. Other code must not swallow them.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
 @dataclass(frozen=True)
 class FieldError:
-    """One thing that is wrong with an input: where and what.
+    """One validation error and its location in the input.
 
-    ``where`` is a place for machines (`portal.core.i18n.field_labels`: a field, ``line 3, email``), or
-    already a sentence; ``place`` is what a person is told.
+    ``where`` is either a machine-readable location such as ``line 3, email`` (see
+    `portal.core.i18n.field_labels`) or a ready-made message. ``place`` is the form shown to the user.
     """
 
     where: str | LazyMessage
@@ -29,12 +29,12 @@ class FieldError:
 
     @property
     def place(self) -> str | LazyMessage:
-        """Where, in words; empty where the problem is with the whole."""
+        """The human-readable location; empty if the error concerns the input as a whole."""
         return self.where if isinstance(self.where, LazyMessage) else words_of(self.where)
 
 
-class PortalError(Exception):  # noqa: N818 - it reads as what happened: "raise Stale"
-    """The request is understood and not carried out."""
+class PortalError(Exception):  # noqa: N818
+    """Base class for errors where the request was understood but rejected."""
 
     status: ClassVar[int] = 400
     code: ClassVar[str] = "refused"
@@ -45,7 +45,7 @@ class PortalError(Exception):  # noqa: N818 - it reads as what happened: "raise 
 
 
 class ValidationError(PortalError):
-    """The input has problems; all of them are listed."""
+    """The input is invalid. ``problems`` lists every error."""
 
     status = 422
     code = "invalid"
@@ -61,7 +61,7 @@ class ValidationError(PortalError):
 
 
 class ProofNeeded(PortalError):
-    """The act needs a proof of identity fresher than the session has."""
+    """The action requires step-up authentication."""
 
     status = 401
     code = "proof-needed"
@@ -71,7 +71,7 @@ class ProofNeeded(PortalError):
 
 
 class Forbidden(PortalError):
-    """The seat acted from does not allow this."""
+    """The actor's seat lacks the required role."""
 
     status = 403
     code = "forbidden"
@@ -81,7 +81,7 @@ class Forbidden(PortalError):
 
 
 class NotFound(PortalError):
-    """There is no such thing, or it is somebody else's: the two cannot be told apart."""
+    """The object does not exist or belongs to someone else. The two cases are indistinguishable."""
 
     status = 404
     code = "not-found"
@@ -91,20 +91,20 @@ class NotFound(PortalError):
 
 
 class Conflict(PortalError):
-    """The state of things does not allow it (any more)."""
+    """The current state does not allow the action."""
 
     status = 409
     code = "conflict"
 
 
 class StaleDataError(Conflict):
-    """What was on the screen has changed meanwhile: read again."""
+    """The data changed after it was displayed, so the user must reload it."""
 
     code = "stale"
 
 
 class RateLimitExceeded(PortalError):
-    """Too many attempts. *wait* is how long, where that is known; the header Retry-After says it too."""
+    """Too many attempts. *wait* is the delay, if known, and is also sent in the Retry-After header."""
 
     status = 429
     code = "too-many"
@@ -115,7 +115,10 @@ class RateLimitExceeded(PortalError):
 
 
 class Busy(PortalError):
-    """The database cannot take it now; the transaction was taken back whole. *wait*: a fair time to."""
+    """The database is temporarily unavailable, and the whole transaction was rolled back.
+
+    *wait* is the suggested delay before a retry.
+    """
 
     status = 503
     code = "busy"
@@ -132,7 +135,7 @@ class Busy(PortalError):
 
 
 class Unreachable(Busy):
-    """The database is not there; a transaction that was being committed may be kept, or may not."""
+    """The database cannot be reached. A commit that was in progress may or may not have succeeded."""
 
     code = "unreachable"
 

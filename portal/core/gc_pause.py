@@ -1,4 +1,4 @@
-"""Python's search for cycles of objects, which a large table makes slow and has none of. Pure."""
+"""Pause the garbage collector during large imports."""
 
 from __future__ import annotations
 
@@ -9,15 +9,16 @@ from contextlib import contextmanager
 
 @contextmanager
 def no_search_for_cycles() -> Iterator[None]:
-    """Suspend the search, which looks through all that is there again and again while much is made.
+    """Disable cyclic garbage collection within the block.
 
-    It took a quarter of the time of reading a list of 100,000 works.
-    Several threads may be in it at once; the first to leave ends it for all, which costs time only.
+    While many objects are being allocated, the collector rescans them repeatedly, although a large table has
+    no reference cycles. Several threads may be in the block at once. The first to exit re-enables collection
+    for all of them, which only costs time.
     """
-    searches = gc.isenabled()
+    was_enabled = gc.isenabled()
     gc.disable()
     try:
         yield
     finally:
-        if searches:
+        if was_enabled:
             gc.enable()

@@ -7,9 +7,10 @@ import time
 
 
 def new_id() -> str:
-    """A new identifier: a UUIDv7 (RFC 9562 §5.7) as 32 hexadecimal digits; later ones sort later.
+    """Return a new time-ordered id: a UUIDv7 (RFC 9562 §5.7) as 32 hex digits.
 
-    Within a millisecond too: twelve bits hold its fraction (§6.2, method 3). It is no secret.
+    Twelve bits hold the fraction of the millisecond (§6.2, method 3), so ids also sort within a millisecond.
+    Do not use an id as a secret.
     """
     milliseconds, rest = divmod(time.time_ns(), 1_000_000)
     random = int.from_bytes(os.urandom(8), "big")

@@ -1,16 +1,16 @@
-"""What spellings have in common: how texts are compared in a search, and names in an order. Pure.
+"""Normalize Japanese and Latin text for searching and sorting.
 
-One name is written in many ways: カドカワ, かどかわ, ｶﾄﾞｶﾜ, kadokawa; 髙 and 高; Éclair and eclair. Two
-forms of a text meet all of them:
+One name has many spellings: カドカワ, かどかわ, ｶﾄﾞｶﾜ, kadokawa; 髙 and 高; Éclair and eclair.
+Two normalized forms match all of them:
 
-- its *letters*: NFKC, no case, accents or punctuation; kana as JIS X 4061 compares them first
-  (hiragana as katakana, no voiced marks, no small kana, a long vowel mark as the vowel it prolongs);
-  old and variant kanji as the usual ones;
-- its *sound*: kana and Latin letters written in one romaji, in which Hepburn (shi, tsu, ō) and Kunrei
-  (si, tu, ô) are the same, long vowels are short and double consonants single. Kanji have none: a
-  reading is stored with a name or it is not known; nothing is invented.
+- The *written form* is NFKC without case, accents or punctuation. Kana are reduced to the first comparison
+  level of JIS X 4061: hiragana become katakana, voicing marks are dropped, small kana become full-size, and a
+  long vowel mark becomes its vowel. Old and variant kanji become the standard ones.
+- The *phonetic form* writes kana and Latin letters in one romanization, in which Hepburn (shi, tsu, ō) and
+  Kunrei (si, tu, ô) are equal and long vowels and double consonants are shortened. Kanji have no phonetic
+  form: a reading is either stored with the name or unknown, and is never guessed.
 
-`stored` is what a table keeps of a text, `asked` what is looked for in it.
+`build_search_text` produces the value to store, and `parse_search_query` the terms to match against it.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from typing import Final
 
-# --- kana -----------------------------------------------------------------------------------------
+# --- Kana ---
 
 VOICED: Final = "\u3099"
 SEMI_VOICED: Final = "\u309a"
@@ -38,29 +38,33 @@ _VOWEL: Final = {kana: vowel for vowel, row in _ROWS.items() for kana in row}
 
 
 def katakana(text: str) -> str:
-    """*text* after NFKC with hiragana turned into katakana; nothing else is changed."""
+    """Apply NFKC and convert hiragana to katakana."""
     normal = unicodedata.normalize("NFKC", text)
     return "".join(chr(ord(c) + 0x60) if "ぁ" <= c <= "ゖ" or c in "ゝゞ" else c for c in normal)
 
 
 def is_kana(char: str) -> bool:
-    """Whether *char* is katakana, the long vowel mark or a mark of repetition."""
+    """Return whether *char* is katakana, the long vowel mark or an iteration mark."""
     return "ァ" <= char <= "ヺ" or char in {LONG, "ヽ", "ヾ"}
 
 
 def fold_kana(text: str) -> str:
-    """*text* with kana reduced to what is compared first: ``ジェー`` → ``シエエ``. Other characters stay."""
+    """Reduce kana to their first comparison level (``ジェー`` → ``シエエ``), keeping other characters."""
     return "".join(base for base, _, _ in signs(katakana(text)))
 
 
 def signs(text: str) -> Iterable[tuple[str, int, int]]:
-    """Each character as (base kana, prolonging 0 small 1 full 2, unvoiced 0 voiced 1 half-voiced 2)."""
+    """Yield a (base character, size, voicing) sort key for each character.
+
+    Size is 0 for a long vowel mark, 1 for small kana and 2 for full size. Voicing is 0 for unvoiced, 1 for
+    voiced and 2 for semi-voiced.
+    """
     before = ""
     for char in text:
         decomposed = unicodedata.normalize("NFD", char)
         base, marks = decomposed[0], decomposed[1:]
         if unicodedata.category(base) == "Mn" and before:
-            continue  # a mark that stands alone; NFKC has joined the others
+            continue  # A stray combining mark; NFKC has composed the others.
         sort = 0 if base == LONG else 1 if base in _SMALL else 2
         if base == LONG and before in _VOWEL:
             base = _VOWEL[before]
@@ -72,7 +76,7 @@ def signs(text: str) -> Iterable[tuple[str, int, int]]:
         before = base if kana else ""
 
 
-# --- Latin letters --------------------------------------------------------------------------------
+# --- Latin letters ---
 
 _LETTERS: Final = str.maketrans(
     {"æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "ð": "d", "þ": "th", "ı": "i", "ħ": "h", "ŋ": "ng"}
@@ -80,23 +84,23 @@ _LETTERS: Final = str.maketrans(
 
 
 def fold_latin(text: str) -> str:
-    """*text* for alphabetical comparison: no case, no accents, no punctuation, single spaces."""
-    # Apostrophes and full stops vanish (L'Étoile, J.C.), everything else that is no letter parts words.
+    """Normalize *text* for alphabetical order: drop case, accents, punctuation and extra spaces."""
+    # Apostrophes, full stops and commas are dropped (L'Étoile, J.C.). Other punctuation separates words.
     letters = [c for c in _plain(text) if c not in "'’.,"]
     return " ".join("".join(c if c.isalnum() else " " for c in letters).split())
 
 
 def _plain(text: str) -> str:
-    """Compatibility forms, case and accents taken off; punctuation and spaces stay."""
+    """Remove compatibility forms, case and accents, keeping punctuation and spaces."""
     normal = unicodedata.normalize("NFKC", text).casefold()
     plain = unicodedata.normalize("NFKD", normal).translate(_LETTERS)
     return "".join(c for c in plain if unicodedata.category(c) != "Mn")
 
 
-# --- kanji ----------------------------------------------------------------------------------------
+# --- Kanji ---
 
 _VARIANTS: Final = (
-    # Old and variant forms, each before the usual one: of names, which keep theirs, and of titles from
+    # Pairs of an old or variant kanji and its standard form. The variants occur in names and in titles from
     # before 1946.
     "髙高 﨑崎 嵜崎 碕崎 𠮷吉 邊辺 邉辺 齋斎 齊斉 嶋島 嶌島 濵浜 濱浜 廣広 澤沢 櫻桜 瀧滝 籠篭 檜桧 舘館 "
     "冨富 峯峰 嶽岳 邨村 埜野 栁柳 桒桑 曻昇 舩船 藪薮 槇槙 淵渕 渊渕 曾曽 彌弥 恆恒 惠恵 德徳 眞真 壽寿 "
@@ -119,13 +123,13 @@ _VARIANTS: Final = (
 _KANJI: Final = {pair[0]: pair[1] for pair in _VARIANTS.split()}
 
 
-# --- letters --------------------------------------------------------------------------------------
+# --- Written form ---
 
 
 class _Letters(dict[int, str | None]):
-    """For `str.translate`: each character as it is compared by itself; filled as characters come up.
+    """A lazily filled `str.translate` table that maps each character to its written form.
 
-    None, not an empty text, for what is left out: then ASCII is translated fifty times as fast.
+    Dropped characters map to None, not "", which makes translating ASCII about fifty times faster.
     """
 
     def __missing__(self, code: int) -> str | None:
@@ -149,10 +153,10 @@ _EACH: Final = _Letters()
 _AFTER: Final = re.compile(r"([^\0])([ーヽ々]+)")
 
 
-def _after(found: re.Match[str]) -> str:
-    """A kana with long vowel marks or a character with marks of repetition, written out."""
-    char, out = found[1], [found[1]]
-    for mark in found[2]:
+def _after(match: re.Match[str]) -> str:
+    """Replace long vowel marks and iteration marks with the characters they represent."""
+    char, out = match[1], [match[1]]
+    for mark in match[2]:
         repeats = (mark == "ヽ" and is_kana(char)) or (mark == "々" and not is_kana(char))
         char = _VOWEL.get(char, mark) if mark == LONG else char if repeats else mark
         out.append(char)
@@ -160,13 +164,13 @@ def _after(found: re.Match[str]) -> str:
 
 
 def letters(text: str) -> tuple[str, ...]:
-    """The words of *text* as `stored` keeps them; punctuation inside a word is left out (978-4 → 9784)."""
+    """Return the words of *text* in written form. Punctuation in a word is dropped (978-4 → 9784)."""
     normal = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
     folded = normal.translate(_EACH)
     return tuple((_AFTER.sub(_after, folded) if _AFTER.search(folded) else folded).split())
 
 
-# --- sound ----------------------------------------------------------------------------------------
+# --- Phonetic form ---
 
 _KANA_SOUNDS: Final = {
     "ア": "a i u e o",
@@ -234,7 +238,7 @@ _SYLLABLES: Final[dict[str, str]] = {
 _SMALL_VOWEL: Final = dict(zip("ァィゥェォャュョ", "aiueoauo", strict=True))
 
 _BETWEEN: Final = "\0"
-"""Parts the texts of a column while they are folded as one: no text that may be stored has it."""
+"""Separates a column's values while they are normalized as one string. Stored text never contains NUL."""
 
 _SAME_SOUND: Final = (
     (("ch",), re.compile(r"[tc]ch"), "ch"),
@@ -250,8 +254,11 @@ _SAME_SOUND: Final = (
     (("mb", "mm", "mp"), re.compile(r"m(?=[bmp])"), "n"),
     (("ou", "oh"), re.compile(r"ou|oh(?![aiueoy])"), "o"),
 )
-"""One after the other, over Latin letters without accents; the order matters. The first texts are looked for
-before the pattern, which takes a hundredth of the time: kana leave most of them nothing to do."""
+"""Rewrite rules for unaccented Latin letters, applied in order.
+
+Each rule starts with substrings that are checked before its pattern runs. That check is about a hundred times
+faster, and most rules do not apply to text romanized from kana.
+"""
 
 _SOUNDING: Final = re.compile(r"[a-zァ-ヺーヽヾ]+")
 _RUNS: Final = re.compile(r"[A-Za-z\u00c0-\u024f\u0300-\u036f\u3041-\u30ff\uff21-\uff9f]+")
@@ -261,17 +268,17 @@ _MORA: Final = re.compile(
 )
 
 
-def _digraph(found: re.Match[str]) -> str:
-    """Two kana of one sound, in romaji: キャ kya, シェ sye, ティ ti, ファ fa; repetitions written out."""
-    first, second = (one for one in found.groups() if one is not None)
+def _digraph(match: re.Match[str]) -> str:
+    """Romanize a kana digraph (キャ kya, シェ sye, ティ ti, ファ fa), or expand an iteration mark."""
+    first, second = (group for group in match.groups() if group is not None)
     if second in "ヽヾ":
         return first + (unicodedata.normalize("NFC", first + VOICED) if second == "ヾ" else first)
     vowel = _SMALL_VOWEL[second]
-    if found[2]:
+    if match[2]:
         return _SYLLABLES[first][:-1] + "y" + vowel
-    if found[4] or found[6]:
+    if match[4] or match[6]:
         return _SYLLABLES[first][:-1] + ("yu" if second == "ュ" else vowel)
-    if found[8]:
+    if match[8]:
         return {"フ": "f", "ヴ": "v", "ツ": "ts"}[first] + vowel
     return _SYLLABLES[first][:-1] + "w" + vowel
 
@@ -281,14 +288,14 @@ _EACH_KANA: Final = str.maketrans(_SYLLABLES)
 
 @lru_cache(maxsize=1 << 16)
 def _sound(run: str) -> str:
-    """A run of Latin letters without accents and of kana, as it sounds; words come again and again."""
+    """Return the phonetic form of a run of kana or unaccented Latin letters. Cached, as words recur."""
     return _romaji(run)
 
 
 def _romaji(text: str) -> str:
     latin = text if text.isascii() else _MORA.sub(_digraph, text).translate(_EACH_KANA)
     for needed, pattern, sound in _SAME_SOUND:
-        if any(one in latin for one in needed):
+        if any(substring in latin for substring in needed):
             latin = pattern.sub(sound, latin)
     for letter in set(latin) - {" ", _BETWEEN}:
         while letter + letter in latin:
@@ -297,7 +304,7 @@ def _romaji(text: str) -> str:
 
 
 class _Spelling(dict[int, str | None]):
-    """For `str.translate`: Latin letters without case and accents, kana as katakana, nothing for signs."""
+    """A `str.translate` table that drops case, accents and symbols and converts kana to katakana."""
 
     def __missing__(self, code: int) -> str | None:
         char = katakana(chr(code))
@@ -309,37 +316,38 @@ _SPELLING: Final = _Spelling()
 
 
 def sounds(text: str) -> tuple[str, ...]:
-    """How each run of kana or Latin letters in *text* sounds: ``カドカワ``, ``Kadokawa`` → ``kadokawa``.
+    """Return the phonetic form of each run of kana or Latin letters in *text*.
 
-    Equal for Hepburn and Kunrei, with and without macrons (Ōtsū, Ootsuu, Otu, オオツウ → ``otu``).
+    ``カドカワ`` and ``Kadokawa`` both give ``kadokawa``. Hepburn and Kunrei spellings match, with or without
+    macrons: Ōtsū, Ootsuu, Otu and オオツウ all give ``otu``.
     """
     spelt = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
     return tuple(filter(None, map(_sound, _SOUNDING.findall(spelt.translate(_SPELLING)))))
 
 
-# --- in a search ----------------------------------------------------------------------------------
+# --- Search ---
 
 Words = Iterable[Iterable[str]]
-"""What `asked` gives: for each word looked for, the forms any of which will do."""
+"""The result of `parse_search_query`: for each search word, the alternative forms that match it."""
 
 
 def stored(texts: Iterable[str]) -> str:
-    """What a table keeps of *texts* to find them by: a line for the letters of each, then for its sound."""
-    given = list(texts)
-    lines = [*(" ".join(letters(text)) for text in given), *(" ".join(sounds(text)) for text in given)]
+    """Return the search column value for *texts*: one line per written form, then per phonetic form."""
+    values = list(texts)
+    lines = [*(" ".join(letters(text)) for text in values), *(" ".join(sounds(text)) for text in values)]
     return "\n".join(dict.fromkeys(line for line in lines if line))
 
 
 def stored_each(columns: Sequence[Sequence[str]]) -> list[str]:
-    """`stored` for many rows at once, given by column: a row's texts are those at one place of all columns.
+    """Compute `build_search_text` for many rows, given as parallel columns.
 
-    A column is folded as one long text, which takes a quarter of the time.
+    Each column is normalized as one long string, which is about four times faster.
     """
-    given = [column for column in columns if any(column)]
-    normal = [_normal_each(column) for column in given]
+    filled_columns = [column for column in columns if any(column)]
+    normal = [_normal_each(column) for column in filled_columns]
     written = [_letters_each(text) for text in normal]
-    heard = [_sounds_each(text) for text in normal]
-    return ["\n".join(filter(None, dict.fromkeys(row))) for row in zip(*written, *heard, strict=True)] or [
+    phonetic = [_sounds_each(text) for text in normal]
+    return ["\n".join(filter(None, dict.fromkeys(row))) for row in zip(*written, *phonetic, strict=True)] or [
         "" for _ in (columns[0] if columns else ())
     ]
 
@@ -363,13 +371,13 @@ def _letters_each(normal: str) -> list[str]:
 
 def _sounds_each(normal: str) -> list[str]:
     if not sounds("".join(set(normal))):
-        return [""] * (normal.count(_BETWEEN) + 1)  # nothing but kanji or digits
-    heard = _romaji(_SILENT.sub(" ", normal.translate(_SPELLING_APART)))
-    return _trimmed(heard)
+        return [""] * (normal.count(_BETWEEN) + 1)  # Only kanji or digits.
+    phonetic = _romaji(_SILENT.sub(" ", normal.translate(_SPELLING_APART)))
+    return _trimmed(phonetic)
 
 
 def _trimmed(texts: str) -> list[str]:
-    """The texts between the marks, with one space between words and none around them."""
+    """Split at the separator, collapsing repeated spaces and trimming each value."""
     while "  " in texts:
         texts = texts.replace("  ", " ")
     return (
@@ -379,34 +387,34 @@ def _trimmed(texts: str) -> list[str]:
 
 @lru_cache(maxsize=1 << 14)
 def kept(texts: tuple[str, ...]) -> str:
-    """`stored`, remembered: for what is compared again and again and stands in no column."""
+    """Return a cached `build_search_text`, for text that is searched often but has no search column."""
     return stored(texts)
 
 
 def asked(text: str) -> tuple[tuple[str, ...], ...]:
-    """The words looked for, each as what `stored` may hold for it: its letters, or how it sounds.
+    """Split a query into words, each with its alternative forms: written and phonetic.
 
-    A text is found if for every word one of the alternatives is a part of it. Only a word of nothing but
-    kana and Latin letters has a sound. Empty where *text* has no letter or digit.
+    A search text matches if it contains one alternative of every word. Only words made entirely of kana and
+    Latin letters have a phonetic form. The result is empty if *text* has no letter or digit.
     """
     words: dict[tuple[str, ...], None] = {}
     for word in unicodedata.normalize("NFKC", text).split():
         written = letters(word)
         spelt = unicodedata.normalize("NFKC", word.casefold()).translate(_SPELLING)
-        # A sound of one letter (of aa, ooo) would be a part of nearly everything.
-        heard = [one for one in sounds(word) if len(one) > 1] if _SOUNDING.fullmatch(spelt) else []
+        # A one-letter phonetic form (from "aa" or "ooo") would match almost everything.
+        phonetic = [form for form in sounds(word) if len(form) > 1] if _SOUNDING.fullmatch(spelt) else []
         if written:
-            words[tuple(dict.fromkeys([*written, *heard]))] = None
+            words[tuple(dict.fromkeys([*written, *phonetic]))] = None
     return tuple(words)
 
 
 def contains(found: str, words: Words) -> bool:
-    """Whether what `stored` gave holds what `asked` gave."""
+    """Return whether the search text *found* contains every word of the parsed query."""
     return all(any(form in found for form in word) for word in words)
 
 
 def rank(found: str, words: Words) -> int:
-    """How near: 0 a line of *found* is what was typed, 1 the very words, 2 begin so, 3 stand inside words."""
+    """Rank a match, lowest first: 0 an entire line, 1 whole words, 2 word prefixes, 3 substrings."""
     typed = [frozenset(word) for word in words]
     lines = [line.split() for line in found.splitlines()]
     if any(
@@ -425,7 +433,10 @@ def rank(found: str, words: Words) -> int:
 
 
 def spans(text: str, words: Words) -> list[tuple[int, int]]:
-    """Where in *text*, as it is written, the words looked for stand: (start, end), in order, apart."""
+    """Return the (start, end) offsets of the search words in the original *text*, for highlighting.
+
+    The spans are sorted and do not overlap.
+    """
     folded, places = _placed(text)
     hit: list[tuple[int, int]] = []
     for forms in words:
@@ -448,27 +459,29 @@ def spans(text: str, words: Words) -> list[tuple[int, int]]:
 
 
 def _placed(text: str) -> tuple[str, list[int]]:
-    """The letters of *text* with its spaces, and the place in *text* that each comes from."""
-    folded, places = "", list[int]()
-    for place, char in enumerate(text):
+    """Return the written form of *text*, with spaces, and the source offset of each character."""
+    folded, offsets = "", list[int]()
+    for offset, char in enumerate(text):
         normal = unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", char).casefold())
         piece = normal.translate(_EACH)
         if piece in {LONG, "ヽ", "々"} and folded:
             piece = _AFTER.sub(_after, folded[-1] + piece)[1:]
         folded += piece
-        places += [place] * len(piece)
-    return folded, places
+        offsets += [offset] * len(piece)
+    return folded, offsets
 
 
 def _heard(text: str, form: str) -> list[tuple[int, int]]:
-    """The first stretch of kana or Latin letters in *text* that sounds like *form*, as short as can be."""
+    """Find the first, shortest span of kana or Latin letters in *text* that sounds like *form*."""
     for run in _RUNS.finditer(text):
-        stretch = run.group()
-        if not any(form in one for one in sounds(stretch)):
+        run_text = run.group()
+        if not any(form in sound for sound in sounds(run_text)):
             continue
-        end = next(n for n in range(1, len(stretch) + 1) if any(form in one for one in sounds(stretch[:n])))
-        while end < len(stretch) and sounds(stretch[: end + 1]) == sounds(stretch[:end]):
-            end += 1  # what only prolongs the last vowel belongs to it
-        start = max(n for n in range(end) if any(form in one for one in sounds(stretch[n:end])))
+        end = next(
+            n for n in range(1, len(run_text) + 1) if any(form in sound for sound in sounds(run_text[:n]))
+        )
+        while end < len(run_text) and sounds(run_text[: end + 1]) == sounds(run_text[:end]):
+            end += 1  # Include characters that only lengthen the last vowel.
+        start = max(n for n in range(end) if any(form in sound for sound in sounds(run_text[n:end])))
         return [(run.start() + start, run.start() + end)]
     return []

@@ -1,8 +1,8 @@
-"""What strangers and other programs sent, read so that nothing of it surprises anybody later. Pure.
+"""Parse untrusted JSON, timestamps and numbers safely.
 
-Python's own readers raise a `RecursionError` for a text that opens a thousand brackets, an `OverflowError`
-for a time that another zone puts before the year 1, and give back characters that no database keeps. Here
-everything that cannot be used is a `ValueError` or None.
+The standard library raises `RecursionError` for deeply nested JSON and `OverflowError` for a time that falls
+before year 1 in another zone, and it returns characters that a database cannot store. These functions report
+all unusable input with a `ValueError` or a sentinel value.
 """
 
 from __future__ import annotations
@@ -13,15 +13,16 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 YEARS: Final = (1900, 2200)
-"""Times of other years are slips; no column keeps them."""
+"""The supported range of years. Anything outside it is treated as a typo and cannot be stored."""
 _UNKEPT: Final = re.compile(r"[\ud800-\udfff]|(?<!\\)(?:\\\\)*\\u0000")
-"""Half a surrogate pair, or NUL, which JSON writes with an odd number of backslashes."""
+"""Matches a lone surrogate, or NUL, which JSON writes with an odd number of backslashes."""
 
 
 def json_of(text: str | bytes) -> Any:
-    """The value of a JSON text (RFC 8259). Raises `ValueError`, also for what is nested too deep.
+    """Parse a JSON text (RFC 8259).
 
-    So it does for NUL and for half a surrogate pair (§8.2), which JSON can write and UTF-8 cannot.
+    Raises `ValueError` if it is malformed, is nested too deeply, or contains NUL or a lone surrogate (§8.2),
+    which JSON can represent but UTF-8 cannot.
     """
     try:
         value = json.loads(text)
@@ -33,12 +34,15 @@ def json_of(text: str | bytes) -> Any:
 
 
 def instant_of(given: str | datetime) -> datetime | None:
-    """The instant (UTC) of an ISO 8601 text or a time; None for none, without a zone, or out of `YEARS`."""
+    """Convert an ISO 8601 string or a datetime to UTC.
+
+    Returns None if the value is malformed, has no time zone or is outside `YEARS`.
+    """
     try:
         at = datetime.fromisoformat(given) if isinstance(given, str) else given
     except ValueError:
         return None
-    if at.tzinfo is None or not _is_kept(at):  # before the year 1 there is no time to convert to
+    if at.tzinfo is None or not _is_kept(at):  # Converting a time near year 1 could overflow.
         return None
     utc = at.astimezone(UTC)
     return utc if _is_kept(utc) else None
@@ -49,5 +53,5 @@ def _is_kept(at: datetime) -> bool:
 
 
 def number_of(text: str) -> int:
-    """A whole number that a form carries, as of a version or a row: 1 to 999,999,999; 0 for anything else."""
+    """Parse a form value such as a version or row number (1 to 999,999,999); return 0 if invalid."""
     return int(text) if re.fullmatch(r"[0-9]{1,9}", text) else 0

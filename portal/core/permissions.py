@@ -9,7 +9,7 @@ from typing import Final
 
 
 class Role(StrEnum):
-    """What a seat allows. The first four are a member's, the next five the association's."""
+    """A role held by a seat. The first four are for members, the next five for association staff."""
 
     viewer = "viewer"
     contributor = "contributor"
@@ -30,11 +30,11 @@ STAFF_ROLES: Final = frozenset(
 
 
 STRONG_ROLES: Final = STAFF_ROLES | {Role.signatory, Role.manager}
-"""Whoever has one of these signs in with two factors: they commit a company or decide who may."""
+"""Roles that require two-factor sign-in, because they commit a company or decide who may."""
 
 
 class Permission(StrEnum):
-    """``room:thing:verb``."""
+    """A permission, named ``area:object:verb``."""
 
     # identity
     own_account_use = "identity:account:use"
@@ -45,7 +45,7 @@ class Permission(StrEnum):
     provider_read = "identity:provider:read"
     provider_manage = "identity:provider:manage"
     link_change = "identity:link:change"
-    # errands
+    # tasks
     errand_use = "errands:errand:use"
     # audit
     log_read = "audit:log:read"
@@ -141,12 +141,12 @@ class Permission(StrEnum):
     inquiry_handle = "correspondence:inquiry:handle"
     mandate_give = "correspondence:mandate:give"
     # api
-    token_manage = "api:token:manage"  # noqa: S105 - a permission
+    token_manage = "api:token:manage"  # noqa: S105 - a permission name, not a token
     webhook_manage = "api:webhook:manage"
     webhook_replay = "api:webhook:replay"
     table_export = "api:table:export"
     calendar_subscribe = "api:calendar:subscribe"
-    # desk
+    # dashboard
     desk_open = "desk:home:open"
     board_read = "desk:board:read"
     steps_read = "desk:steps:read"
@@ -155,14 +155,14 @@ class Permission(StrEnum):
 
 @dataclass(frozen=True)
 class PermissionRule:
-    """Which roles a permission needs (any of them), and how fresh the proof of identity must be."""
+    """The roles that grant a permission (any one suffices), and the maximum age of a step-up proof."""
 
     roles: frozenset[Role]
     proof: timedelta | None = None
 
 
 FRESH: Final = timedelta(minutes=5)
-"""How old a proof of identity may be for acts that bind (DESIGN §3.1)."""
+"""The maximum age of a step-up proof for binding actions."""
 
 
 _EVERYONE = MEMBER_ROLES | STAFF_ROLES
@@ -180,7 +180,7 @@ POLICY: dict[Permission, PermissionRule] = {
     ),
     Permission.provider_manage: PermissionRule(frozenset({Role.administrator}), FRESH),
     Permission.link_change: PermissionRule(_EVERYONE, FRESH),
-    # errands: each person's own only
+    # tasks: users can access only their own
     Permission.errand_use: PermissionRule(_EVERYONE),
     # audit
     Permission.log_read: PermissionRule(STAFF_ROLES),
@@ -194,13 +194,13 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.member_edit: PermissionRule(_CASE),
     Permission.member_import: PermissionRule(_CASE),
     Permission.member_merge: PermissionRule(_CASE, FRESH),
-    # An invitation grants the seat once it is accepted. Here and by `seat_manage` a person grants one.
+    # An accepted invitation grants a seat, so sending one needs step-up just as `seat_manage` does.
     Permission.invitation_send: PermissionRule(_CASE | {Role.manager}, FRESH),
     Permission.invitation_follow: PermissionRule(_CASE | {Role.manager}),
     Permission.invitation_revoke: PermissionRule(_CASE | {Role.manager}),
     Permission.seat_read: PermissionRule(STAFF_ROLES | {Role.manager}),
     Permission.seat_manage: PermissionRule(_CASE | {Role.manager}, FRESH),
-    # of one's own seat, or as the member's manager or staff: `portal.members.seats.authority`
+    # For the user's own seat, or as the member's manager or staff. See `portal.members.seats.authority`.
     Permission.authority_read: PermissionRule(_EVERYONE),
     Permission.authority_claim: PermissionRule(_CASE | {Role.manager}, FRESH),
     Permission.authority_verify: PermissionRule(_CASE, FRESH),
@@ -222,7 +222,7 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.works_accept: PermissionRule(_CASE),
     Permission.works_return: PermissionRule(_CASE),
     Permission.claim_read: PermissionRule(_EVERYONE),
-    # That a work is owned jointly is said by whoever may commit the company.
+    # Only roles that can commit the company may declare a work jointly owned.
     Permission.claim_mark: PermissionRule(frozenset({Role.signatory, Role.manager})),
     Permission.claim_settle: PermissionRule(_CASE),
     # evidence
@@ -242,7 +242,8 @@ POLICY: dict[Permission, PermissionRule] = {
     ),
     Permission.comment_moderate: PermissionRule(_CASE | {Role.counsel}),
     Permission.proposal_decide: PermissionRule(_CASE | {Role.counsel}),
-    # Competitors agree on a text: what could restrain competition, and law nobody has checked, is counsel's.
+    # Competitors are agreeing on a text, so only counsel may clear wording that could restrain competition or
+    # that states unchecked law.
     Permission.wording_clear: PermissionRule(frozenset({Role.counsel})),
     Permission.clause_read: PermissionRule(STAFF_ROLES),
     Permission.clause_edit: PermissionRule(_CASE | {Role.counsel}),
@@ -256,8 +257,8 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.round_remind: PermissionRule(_CASE),
     Permission.signoff_read: PermissionRule(_EVERYONE),
     Permission.answer_prepare: PermissionRule(frozenset({Role.contributor, Role.signatory, Role.manager})),
-    # What a company said outside the portal: entered by one of the staff, confirmed by another. Not for
-    # officers, who are mostly executives of other members.
+    # Offline answers are entered by one staff member and confirmed by another. Officers are excluded because
+    # most are executives of other members.
     Permission.answer_record: PermissionRule(_CASE),
     Permission.answer_confirm: PermissionRule(_CASE, FRESH),
     Permission.heard_read: PermissionRule(MEMBER_ROLES | _CASE | {Role.counsel, Role.auditor}),
@@ -265,7 +266,8 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.signoff_withdraw: PermissionRule(frozenset({Role.signatory}), FRESH),
     Permission.reservation_answer: PermissionRule(_CASE | {Role.counsel}),
     Permission.reservation_lift: PermissionRule(frozenset({Role.signatory}), FRESH),
-    # Two of these correct a text under vote: one proposes, another confirms (`portal.signoffs.corrections.service`).
+    # Correcting a text during a vote takes two people: one proposes, another confirms. See
+    # `portal.signoffs.corrections.service`.
     Permission.correction_propose: PermissionRule(_CASE | {Role.counsel}),
     Permission.correction_confirm: PermissionRule(_CASE | {Role.counsel}, FRESH),
     Permission.amendment_object: PermissionRule(frozenset({Role.signatory}), FRESH),
@@ -292,7 +294,7 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.webhook_replay: PermissionRule(frozenset({Role.administrator})),
     Permission.table_export: PermissionRule(_CASE | {Role.auditor}),
     Permission.calendar_subscribe: PermissionRule(_EVERYONE),
-    # desk
+    # dashboard
     Permission.desk_open: PermissionRule(_EVERYONE),
     Permission.board_read: PermissionRule(STAFF_ROLES),
     Permission.steps_read: PermissionRule(MEMBER_ROLES),
@@ -308,4 +310,4 @@ OWN: Final = frozenset(
         Permission.email_change,
     }
 )
-"""What everybody who is signed in does for themselves, from any seat and from none."""
+"""Permissions that every signed-in user has for their own account, with or without a seat."""

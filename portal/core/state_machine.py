@@ -1,4 +1,4 @@
-"""One function that moves a state, along one table a life cycle (DESIGN §4)."""
+"""Validate state changes against a life cycle's transition table."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ S = TypeVar("S", bound=StrEnum)
 
 
 def transition(table: Mapping[S, frozenset[S]], old: S, new: S, what: LazyMessage) -> S:
-    """*new*, if the table allows the step from *old*; *what* names the thing in the refusal.
+    """Return *new* if *table* allows the transition from *old*, otherwise raise `Conflict`.
 
-    Raises `Conflict` otherwise. Its words name no state: those are ours, not the reader's; who debugs
-    finds them in the exception's note.
+    *what* names the object in the error message. State names are internal, so they appear only in the
+    exception's note, for debugging.
     """
     if new not in table.get(old, frozenset()):
-        refusal = Conflict(
+        error = Conflict(
             msg(
                 "%(what)s has moved on meanwhile; this step is not possible any more. "
                 "Load the page again to see how it stands.",
                 what=what,
             )
         )
-        refusal.add_note(f"{old.value} -> {new.value}")
-        raise refusal
+        error.add_note(f"{old.value} -> {new.value}")
+        raise error
     return new

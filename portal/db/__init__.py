@@ -1,11 +1,11 @@
-"""The database: engines, column types, and the one way in and out of a transaction.
+"""Database access: engines, column types, locks and transactions.
 
-`run` carries out one use case in one write transaction and commits it; `read` answers one question
-in a read-only transaction. Nothing else in the portal begins or commits.
+`run` executes one use case in a write transaction and commits it. `read` executes one query in a read-only
+transaction. Code outside this package does not start or commit transactions itself.
 
-On SQLite every write transaction is ``BEGIN IMMEDIATE``: there ``FOR UPDATE`` does nothing, and two
-transactions that both read before they write would otherwise decide on the same count. On
-PostgreSQL a use case locks the row that decides (`lock`).
+On SQLite, every write transaction uses ``BEGIN IMMEDIATE``. ``FOR UPDATE`` has no effect there, so two
+transactions that read before writing could otherwise act on the same count. On PostgreSQL, a use case locks
+the row that its decision depends on (`lock_row`).
 """
 
 from portal.db.columns import KEPT, PASSING, Base, Digest, Id, Instant, Json, append_only, choice

@@ -1,4 +1,4 @@
-"""What tables are made of, alike on both databases: column types, `Base`, rows that stay."""
+"""Column types that behave alike on SQLite and PostgreSQL, the model base, and append-only tables."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from portal.core.digest import canonical
 from portal.core.parsing import YEARS
 from portal.db.triggers import append_only_sql, kept_sql, untruncated_sql
 
-# STRICT tables of SQLite know five type names only.
+# SQLite's STRICT tables accept only five type names.
 for _type, _name in (
     (types.String, "TEXT"),
     (types.VARCHAR, "TEXT"),
@@ -38,9 +38,9 @@ def _strict(table: sa.Table, _parent: object) -> None:
 
 
 class Instant(types.TypeDecorator[datetime]):
-    """An aware datetime in UTC. SQLite drops zones silently, so there it is text of fixed width.
+    """An aware datetime in UTC. SQLite silently drops zones, so there it is stored as fixed-width text.
 
-    Only the years 1900 to 2200 are stored; forms ask for narrower ones, so others are mistakes of ours.
+    Only the years 1900 to 2200 are accepted. Forms enforce a narrower range, so any other year is a bug.
     """
 
     impl = types.DateTime(timezone=True)
@@ -61,7 +61,7 @@ class Instant(types.TypeDecorator[datetime]):
         utc = value.astimezone(UTC)
         if dialect.name != "sqlite":
             return utc
-        # Not strftime: on Linux its %Y writes the year 202 with three digits, which sorts wrongly.
+        # Avoid strftime: on Linux, %Y writes the year 202 with three digits, which sorts incorrectly.
         return utc.replace(tzinfo=None).isoformat(timespec="microseconds") + "Z"
 
     def process_result_value(self, value: Any, dialect: Dialect) -> datetime | None:
@@ -73,7 +73,7 @@ class Instant(types.TypeDecorator[datetime]):
 
 
 class Json(types.TypeDecorator[Any]):
-    """Any JSON value, kept as canonical JSON (RFC 8785): what is read has the digest of what was written."""
+    """A JSON value stored in canonical form (RFC 8785), so that its digest survives a round trip."""
 
     impl = types.Text
     cache_ok = True
@@ -86,19 +86,22 @@ class Json(types.TypeDecorator[Any]):
 
 
 Id = types.String(32)
-"""An identifier made by `portal.core.ids.new_id`."""
+"""An id created by `portal.core.ids.new_id`."""
 Digest = types.String(71)
 """``sha256:`` and 64 hexadecimal digits."""
 
 
 KEPT: Final = {"files": "files"}
 PASSING: Final = {"files": "passing"}
-"""The ``info`` of a column that names files by their digests, also within JSON: those that stay, and those
-of some days. A file that no such column names is swept away in the end, and is in no backup."""
+"""The ``info`` for a column that refers to stored files by digest, directly or inside JSON.
+
+`PERMANENT_FILES` marks files that are retained, and `TEMPORARY_FILES` those that last a few days. A file that
+no such column refers to is eventually garbage-collected and is not backed up.
+"""
 
 
 def choice(enum: type[StrEnum], name: str) -> types.Enum:
-    """A column of one of *enum*'s values, as text with a CHECK constraint called *name*."""
+    """Return a column type that stores *enum* values as text, with a CHECK constraint named *name*."""
     return types.Enum(
         enum,
         name=name,
@@ -110,10 +113,10 @@ def choice(enum: type[StrEnum], name: str) -> types.Enum:
 
 
 class Base(DeclarativeBase):
-    """What every table is declared on; constraints get predictable names for migrations."""
+    """The declarative base for all models. It gives constraints predictable names for migrations."""
 
     is_shared: ClassVar[bool] = False
-    """Whether `portal.db.share` is used on its rows."""
+    """Whether `portal.db.lock_row_shared` is used on this model's rows."""
 
     metadata = sa.MetaData(
         naming_convention={
@@ -127,24 +130,24 @@ class Base(DeclarativeBase):
 
 
 def append_only(table: sa.FromClause, *, but: Iterable[str] = ()) -> None:
-    """Have *table* (a model's ``__table__``) made append-only where it is created.
+    """Add triggers that make *table* (a model's ``__table__``) append-only when it is created.
 
-    The columns named in *but* may change; a row is never deleted.
+    The columns listed in *but* can still be updated. Rows can never be deleted.
     """
     assert isinstance(table, sa.Table)
-    free = frozenset(but)
-    if unknown := free - {column.name for column in table.columns}:
+    mutable = frozenset(but)
+    if unknown := mutable - {column.name for column in table.columns}:
         raise ValueError(f"{table.name} has no {', '.join(sorted(unknown))}")
     table.info["append_only"] = True
-    table.info["may_change"] = free
+    table.info["may_change"] = mutable
 
     @event.listens_for(table, "after_create")
     def _triggers(target: sa.Table, connection: sa.Connection, **_: object) -> None:
         dialect = connection.dialect.name
-        kept = [column.name for column in target.columns if column.name not in free]
+        immutable = [column.name for column in target.columns if column.name not in mutable]
         for statement in (
-            *append_only_sql(target.name, dialect, updatable=bool(free)),
-            *(kept_sql(target.name, dialect, kept) if free else ()),
+            *append_only_sql(target.name, dialect, updatable=bool(mutable)),
+            *(kept_sql(target.name, dialect, immutable) if mutable else ()),
             *untruncated_sql(target.name, dialect),
         ):
             connection.exec_driver_sql(statement.replace("%", "%%"))

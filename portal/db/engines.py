@@ -1,4 +1,4 @@
-"""Connections to SQLite and to PostgreSQL, their limits, and which database is in use."""
+"""SQLite and PostgreSQL engines: connection pools, timeouts, health checks, the current database."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ SQLITE_PRAGMAS: tuple[str, ...] = (
     "journal_mode=WAL",
     "synchronous=FULL",
     "foreign_keys=ON",
-    "recursive_triggers=ON",  # or INSERT OR REPLACE deletes a row that refuses DELETE
+    "recursive_triggers=ON",  # Otherwise INSERT OR REPLACE bypasses the triggers that forbid DELETE.
 )
 _PATIENCE = 30.0
-"""Seconds for which a connection to SQLite waits for another's lock."""
+"""The number of seconds that an SQLite connection waits for a lock."""
 
 
 @dataclass(frozen=True)
 class Limits:
-    """For how many seconds PostgreSQL lets a connection of the portal go on; 0: without an end.
+    """PostgreSQL timeouts for the portal's connections, in seconds. 0 disables a timeout.
 
-    *statement*: one statement. *lock*: its wait for somebody else's lock. *idle*: a transaction in which
-    nothing is asked, whose locks a node that has died would keep otherwise.
+    *statement* limits one statement, and *lock* its wait for a lock. *idle* limits an idle transaction, so
+    that a dead node does not hold its locks forever.
     """
 
     statement: int = 60
@@ -47,16 +47,16 @@ class Limits:
     idle: int = 60
 
     def sql(self) -> str:
-        """The statement that puts them in force for a connection."""
-        line = (f"SET tcp_{name.removeprefix('tcp_')} = {value}" for name, value in _LOST_LINE.items())
+        """Return the SQL that applies these timeouts to a connection."""
+        keepalives = (f"SET tcp_{name.removeprefix('tcp_')} = {value}" for name, value in _LOST_LINE.items())
         return (
             f"SET statement_timeout = '{self.statement}s'; SET lock_timeout = '{self.lock}s'; "
-            f"SET idle_in_transaction_session_timeout = '{self.idle}s'; {'; '.join(line)}"
+            f"SET idle_in_transaction_session_timeout = '{self.idle}s'; {'; '.join(keepalives)}"
         )
 
 
 _POOL: Final[Mapping[str, Any]] = {"pool_size": 8, "max_overflow": 40, "pool_use_lifo": True}
-"""The connection that was used last is used next: it has the plans, and the answers of the last page."""
+"""The pool is LIFO: the most recently used connection has the prepared plans and cached query results."""
 
 _LOST_LINE: Final = {
     "keepalives_idle": 3,
@@ -64,13 +64,16 @@ _LOST_LINE: Final = {
     "keepalives_count": 4,
     "tcp_user_timeout": 7_000,
 }
-"""In libpq's words: a server that fell silent is given up after 7 seconds, not after a quarter of an hour or
-more; one that only takes long still answers the probes. `Limits.sql` has the server do the same: a node
-that is gone may hold the head of the log, for which all writers wait."""
+"""TCP keepalive settings, by their libpq names.
+
+They detect a silent server after 7 seconds instead of 15 minutes or more. A server that is merely slow still
+answers the probes. `DatabaseTimeouts.sql` applies the same settings on the server, because a dead node may
+hold the lock on the audit log's head, which blocks all writers.
+"""
 
 
 _JUST_NOW: Final = 0.5
-"""Seconds after which a connection that rests, and the server in any case, is tried out before it is used."""
+"""Pre-ping at checkout if the connection's idle time, or the time since any ping, exceeds this (s)."""
 
 
 _LACKS_STANDBY: Final = """
@@ -80,40 +83,43 @@ _LACKS_STANDBY: Final = """
         SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '3 s'
     ))
 """
-"""Whether a COMMIT would wait for a standby that is gone or silent: no time-out of PostgreSQL ends that."""
+"""Checks whether COMMIT would wait for a missing or silent standby. No PostgreSQL timeout ends that wait."""
 
 
 def _has_news(connection: Any) -> bool:
-    """Whether the server has said something unasked, or hung up: it does when it ends a connection."""
-    line = select.poll()
-    line.register(connection.fileno(), select.POLLIN)
-    return bool(line.poll(0))
+    """Return whether the socket has unsolicited data or EOF, as when the server ends a connection."""
+    poller = select.poll()
+    poller.register(connection.fileno(), select.POLLIN)
+    return bool(poller.poll(0))
 
 
 @contextmanager
 def _in_turn(folder: Path, connection: Any) -> Iterator[None]:
-    """Let one at a time, of all processes, ask for SQLite's lock of writers (docs/decisions/0031).
+    """Queue writers from all processes for SQLite's write lock (docs/decisions/0031).
 
-    SQLite has no queue: who waits looks less and less often, and who has just written is first again.
-    The time in the queue counts against `_PATIENCE`. Where *folder* cannot be locked, all ask at once.
+    SQLite has no queue: a waiting writer polls less and less often, so the one that just wrote tends to win
+    again. Time in the queue counts against `_SQLITE_BUSY_TIMEOUT`. If *folder* cannot be locked, writers
+    compete without a queue.
     """
-    begun = time.monotonic()
-    with ExitStack() as then:
+    started = time.monotonic()
+    with ExitStack() as stack:
         with suppress(OSError):
-            door = os.open(folder, os.O_RDONLY)  # not the file: to close that would undo SQLite's own locks
-            then.callback(os.close, door)
-            fcntl.flock(door, fcntl.LOCK_EX)
-            then.callback(fcntl.flock, door, fcntl.LOCK_UN)  # or a process forked meanwhile would hold it
-        if (waited := time.monotonic() - begun) > _PATIENCE / 100:
+            # Lock the directory: closing the database file would release SQLite's locks.
+            lock_fd = os.open(folder, os.O_RDONLY)
+            stack.callback(os.close, lock_fd)
+            fcntl.flock(lock_fd, fcntl.LOCK_EX)
+            # Unlock explicitly, or a process forked in the meantime would keep the lock.
+            stack.callback(fcntl.flock, lock_fd, fcntl.LOCK_UN)
+        if (waited := time.monotonic() - started) > _PATIENCE / 100:
             connection.execute(f"PRAGMA busy_timeout={1000 * max(0, _PATIENCE - waited):.0f}")
-            then.callback(connection.execute, f"PRAGMA busy_timeout={1000 * _PATIENCE:.0f}")
+            stack.callback(connection.execute, f"PRAGMA busy_timeout={1000 * _PATIENCE:.0f}")
         yield
 
 
 class Database:
-    """One database and its two doors: *write* and *read*.
+    """A database with two engines, *write* and *read*.
 
-    *url* is an SQLAlchemy URL of SQLite or PostgreSQL; ``postgresql://`` means psycopg 3.
+    *url* is an SQLAlchemy URL for SQLite or PostgreSQL. ``postgresql://`` selects psycopg 3.
     """
 
     begin_write = "BEGIN IMMEDIATE"
@@ -122,7 +128,7 @@ class Database:
         self.url = url
         self.is_sqlite = url.startswith("sqlite")
         self.lacks_standby = False
-        """As of the last time, less than a second before, that a connection was taken."""
+        """The result of the last pre-ping, which ran less than a second before the last checkout."""
         self._tried_at = -math.inf
         if self.is_sqlite:
             self.write = self._sqlite_engine(read_only=False)
@@ -148,7 +154,7 @@ class Database:
 
         @event.listens_for(engine, "connect")
         def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
-            connection.isolation_level = None  # the driver begins nothing by itself
+            connection.isolation_level = None  # Stop the driver from starting transactions implicitly.
             for pragma in SQLITE_PRAGMAS:
                 connection.execute(f"PRAGMA {pragma}")
             if read_only:
@@ -164,8 +170,8 @@ class Database:
 
         @event.listens_for(engine, "checkin")
         def _end(connection: Any, _record: ConnectionPoolEntry) -> None:
-            # SQLite may keep a transaction open whose COMMIT failed, and SQLAlchemy takes it for ended:
-            # whoever got this connection next could begin none, until the portal is started again.
+            # SQLite may leave a transaction open after a failed COMMIT, while SQLAlchemy considers it ended.
+            # Without a rollback, this connection could not start another until the portal is restarted.
             if connection is not None and connection.in_transaction:
                 connection.rollback()
 
@@ -173,11 +179,11 @@ class Database:
 
     def _postgres_engine(self, limits: Limits) -> Engine:
         POSTGRES.require_installed()
-        asked = sa.make_url(self.url).query
-        sooner = {name: value for name, value in _LOST_LINE.items() if name not in asked}
-        engine = sa.create_engine(self.url, connect_args=sooner, **_POOL)
+        url_params = sa.make_url(self.url).query
+        keepalives = {name: value for name, value in _LOST_LINE.items() if name not in url_params}
+        engine = sa.create_engine(self.url, connect_args=keepalives, **_POOL)
 
-        # Said here and not in the address: a pooler in between would refuse it there.
+        # Set the timeouts here, not in the URL, where a connection pooler would reject them.
         @event.listens_for(engine, "connect")
         def _connect(connection: Any, _record: ConnectionPoolEntry) -> None:
             connection.execute(limits.sql())
@@ -195,7 +201,7 @@ class Database:
                 if now - since > _JUST_NOW or _has_news(connection):
                     self._try_out(connection)
             except engine.dialect.loaded_dbapi.Error as error:
-                raise InvalidatePoolError from error  # the pool connects anew, and whoever asked sees nothing
+                raise InvalidatePoolError from error  # The pool reconnects transparently.
 
         return engine
 
@@ -214,13 +220,13 @@ _current: Database | None = None
 
 
 def use(database: Database | None) -> None:
-    """Make *database* the one that `run` and `read` work on."""
-    global _current  # noqa: PLW0603 - one process, one installation
+    """Set the database that `run` and `read` use."""
+    global _current  # noqa: PLW0603 - one installation per process
     _current = database
 
 
 def current() -> Database:
-    """The database in use; a `RuntimeError` before `use`."""
+    """Return the database in use. Raises `RuntimeError` before `set_database` is called."""
     if _current is None:
         raise RuntimeError("no database is in use")
     return _current

@@ -1,4 +1,4 @@
-"""Who waits for whom on PostgreSQL. On SQLite there is one writer at a time, and these only read."""
+"""Row locks and advisory locks for PostgreSQL. SQLite has a single writer, so there these only read."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ M = TypeVar("M", bound=Base)
 
 
 def lock(session: Session, model: type[M], key: Any) -> M:
-    """The row of *model* with this primary key, locked until the transaction ends and read afresh.
+    """Lock the row with primary key *key* until the transaction ends, and return it freshly loaded.
 
-    Raises `NotFound` if there is none.
+    Raises `NotFound` if there is no such row.
     """
     if model.is_shared and not is_sqlite(session):
         session.execute(sa.select(sa.func.pg_advisory_xact_lock(_queue(key))))
@@ -29,7 +29,10 @@ def lock(session: Session, model: type[M], key: Any) -> M:
 
 
 def hold(session: Session, model: type[M], *key: Any) -> M | None:
-    """As `lock`, for a row that is only read; None if there is none. Others may still refer to it."""
+    """Lock a row like `lock_row`, but return a read-only copy, or None if it does not exist.
+
+    Other transactions can still insert foreign keys that refer to the row.
+    """
     return first(rows_of(session, _holding, (model.__table__,), keyed(model.__table__, key)))
 
 
@@ -38,10 +41,10 @@ def _holding(table: sa.FromClause) -> sa.Executable:
 
 
 def share(session: Session, model: type[M], key: str) -> M:
-    """The row, to be read. Until the transaction ends others may `share` it too, and nobody may `lock` it.
+    """Take a shared lock on a row until the transaction ends, and return a read-only copy.
 
-    Raises `NotFound` if there is none. Whoever shares a row must not lock it afterwards: two such would wait
-    for each other.
+    Other shared locks are allowed, but `lock_row` waits. Do not call `lock_row` on the same row afterwards:
+    two transactions that did so would deadlock. Raises `NotFound` if there is no such row.
     """
     assert model.is_shared
     row: M | None = first(rows_of(session, _sharing, (model.__table__, is_sqlite(session)), {"id": key}))
@@ -53,27 +56,31 @@ def share(session: Session, model: type[M], key: str) -> M:
 def _sharing(table: sa.FromClause, on_sqlite: bool) -> sa.Executable:
     if on_sqlite:
         return by_key(table)
-    turn = sa.select(sa.func.pg_advisory_xact_lock_shared(_queue(sa.bindparam("id")))).scalar_subquery()
-    return by_key(table).where(turn.is_not(None)).with_for_update(read=True)
+    advisory_lock = sa.select(
+        sa.func.pg_advisory_xact_lock_shared(_queue(sa.bindparam("id")))
+    ).scalar_subquery()
+    return by_key(table).where(advisory_lock.is_not(None)).with_for_update(read=True)
 
 
 def _queue(name: Any) -> sa.ColumnElement[int]:
-    """The number of an advisory lock. Those are given in the order of asking, which locks on rows are not.
+    """Return the advisory lock key for *name*.
 
-    A FOR SHARE passes a FOR UPDATE that waits: a vote could not be closed while sign-offs keep coming.
+    Advisory locks are granted in request order, unlike row locks, where FOR SHARE overtakes a waiting FOR
+    UPDATE. With row locks alone, a steady stream of sign-offs could prevent a vote from closing.
     """
     return sa.func.hashtextextended(name, 0)
 
 
 def in_turn(session: Session, what: str) -> None:
-    """Wait until no other transaction does *what*, and keep others from it until this one ends.
+    """Take an exclusive advisory lock named *what* until the transaction ends.
 
-    For what no row stands for yet. On SQLite there is one writer anyway. It waits as long as a statement may
-    take, not only as long as for a lock: whoever is before may have 100,000 works to compare.
+    Use it when there is no row to lock yet. It does nothing on SQLite, which has a single writer. The wait is
+    limited by the statement timeout instead of the lock timeout, because the holder may have 100,000 works to
+    compare.
     """
     if is_sqlite(session):
         return
-    usual = session.scalar(sa.select(sa.func.current_setting("lock_timeout")))
+    lock_timeout = session.scalar(sa.select(sa.func.current_setting("lock_timeout")))
     session.execute(sa.select(sa.func.set_config("lock_timeout", "0", True)))
     session.execute(sa.select(sa.func.pg_advisory_xact_lock(_queue(what))))
-    session.execute(sa.select(sa.func.set_config("lock_timeout", usual, True)))
+    session.execute(sa.select(sa.func.set_config("lock_timeout", lock_timeout, True)))

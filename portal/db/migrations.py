@@ -1,4 +1,4 @@
-"""Which migration a database is at, and bringing it to another."""
+"""Check a database's schema revision and run Alembic migrations."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from alembic.config import Config
 
 
-_MIGRATION_LOCK = 7_205_759_403  # any number, the same for all nodes
+_MIGRATION_LOCK = 7_205_759_403  # An arbitrary advisory lock key, the same on all nodes.
 _IN_USE: Final = {"55P03", "40P01"}  # lock not available, deadlock
 _PAUSE: Final = 10.0
 _AS_LONG_AS_IT_TAKES = (
@@ -27,7 +27,7 @@ _AS_LONG_AS_IT_TAKES = (
 
 
 def take_your_time(connection: sa.Connection) -> None:
-    """Let this transaction go on as long as it takes, whatever `Limits` say: a migration, a backup."""
+    """Disable `DatabaseTimeouts` for the current transaction, as a migration or backup requires."""
     if connection.dialect.name != "sqlite":
         connection.exec_driver_sql(_AS_LONG_AS_IT_TAKES)
 
@@ -42,7 +42,7 @@ def _migrations() -> Config:
 
 @cache
 def _numbers() -> frozenset[str]:
-    """Those of all migrations, by the names of their files: Alembic (12 MB) is loaded only to migrate."""
+    """Return all revision numbers, read from file names to avoid importing Alembic (12 MB)."""
     return frozenset(path.name[:4] for path in MIGRATIONS_DIR.glob("versions/[0-9]*.py"))
 
 
@@ -51,26 +51,26 @@ def _head() -> str:
 
 
 def is_at_head(database: Database) -> bool:
-    """Whether the newest migration has been applied; False too for an empty database."""
+    """Return whether the latest migration has been applied. False for an empty database."""
     return revision_of(database) == _head()
 
 
 def is_behind(database: Database) -> bool:
-    """Whether migrations that this program knows are missing.
+    """Return whether any migration known to this version has not been applied.
 
-    One that a newer program applied is no hindrance: programs run on the tables of the next one, so that
-    nodes can be renewed one after the other. Migrations have numbers of four digits.
+    A newer schema is acceptable: each version runs on the next version's tables, which allows rolling
+    upgrades. Revisions are four-digit numbers.
     """
     return (revision_of(database) or "") < _head()
 
 
 def is_known(revision: str) -> bool:
-    """Whether this portal has a migration of that number."""
+    """Return whether this version has a migration with that number."""
     return revision in _numbers()
 
 
 def revision_of(database: Database) -> str | None:
-    """The newest migration that was applied; None for an empty database."""
+    """Return the latest applied revision, or None for an empty database."""
     with database.read.connect() as connection:
         if not sa.inspect(connection).has_table("alembic_version"):
             return None
@@ -78,10 +78,10 @@ def revision_of(database: Database) -> str | None:
 
 
 def migrate(database: Database, revision: str = "head", *, down: bool = False) -> None:
-    """Bring *database* up (or *down*) to a numbered migration, in one transaction.
+    """Upgrade *database* to *revision* (or downgrade it, with *down*) in one transaction.
 
-    On PostgreSQL everybody queues behind a migration that waits for a table. So where one is in use for long,
-    as by a backup, the migration steps back, and begins anew until it is free.
+    On PostgreSQL, a migration that waits for a table lock blocks every query behind it. If a table stays
+    locked, for example by a backup, the migration therefore rolls back and retries until it is free.
     """
     while True:
         try:
@@ -99,15 +99,15 @@ def _migrate(database: Database, revision: str, *, down: bool) -> None:
     config = _migrations()
     with database.write.connect() as connection:
         if database.is_sqlite:
-            # A table that is made anew is dropped in between, which keys in force would not let happen.
-            # They can only be suspended outside a transaction; all are checked before it commits.
+            # Rebuilding a table drops it temporarily, which foreign keys would prevent. They can only be
+            # disabled outside a transaction, and are all checked before the commit.
             _sqlite_keys(connection, in_force=False)
         try:
             with connection.begin():
-                if not database.is_sqlite:  # nodes that start at once take turns
+                if not database.is_sqlite:  # Serialize nodes that start at the same time.
                     take_your_time(connection)
                     connection.execute(sa.select(sa.func.pg_advisory_xact_lock(_MIGRATION_LOCK)))
-                    # Longer than the second after which autovacuum gives way.
+                    # Longer than the one second after which autovacuum releases its lock.
                     connection.exec_driver_sql("SET LOCAL lock_timeout = '2s'")
                 config.attributes["connection"] = connection
                 (command.downgrade if down else command.upgrade)(config, revision)

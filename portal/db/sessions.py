@@ -1,4 +1,4 @@
-"""What a transaction knows: its database, the time of its act, and what it was told before."""
+"""Read-only sessions, their query cache, and the time of a transaction's action."""
 
 from __future__ import annotations
 
@@ -15,14 +15,15 @@ T = TypeVar("T")
 
 
 class Reading(Session):
-    """A read-only transaction. It cannot change anything, so what it was told once is not asked for again.
+    """A read-only transaction that caches query results.
 
-    Rooms pass ids, and each looks the campaign or the round up for itself. A transaction that writes
-    remembers nothing: it has to see what it has changed, and what others did before it got its lock.
+    Packages pass ids to each other, so each looks up the same campaign or round again. Write transactions
+    have no cache: they must see their own changes, and those that others committed before they got their
+    lock.
     """
 
     MOST: Final = 1_000
-    """Answers that a connection keeps for the next page."""
+    """A connection's cache is reused for the next page only if it has fewer entries than this."""
 
     def __init__(self, *args: Any, **kw: Any) -> None:
         super().__init__(*args, **kw)
@@ -31,32 +32,32 @@ class Reading(Session):
         self._held: list[Any] = []
 
     def get(self, *args: Any, **kw: Any) -> Any:
-        """A row by its key; held on to, because the identity map forgets one that nobody holds."""
+        """Return a row by primary key, and keep a reference so that the weak identity map retains it."""
         row = super().get(*args, **kw)
         self._held.append(row)
         return row
 
     def at_one_moment(self) -> Connection:
-        """Begin so that all is seen as it is at the first statement, as on SQLite; its connection."""
-        one_moment = {} if is_sqlite(self) else {"isolation_level": "REPEATABLE READ"}
-        return self.connection(execution_options=one_moment)
+        """Start a transaction that reads from one snapshot, as on SQLite, and return its connection."""
+        options = {} if is_sqlite(self) else {"isolation_level": "REPEATABLE READ"}
+        return self.connection(execution_options=options)
 
     def recall(self) -> None:
-        """Go on with the answers of this connection's last page, if nobody has committed anything since.
+        """Reuse the cache from this connection's previous page if nothing has been committed since.
 
-        The database itself says so, whoever wrote and by whatever way: nothing has to be told to forget
-        (docs/decisions/0028).
+        The database itself reports whether anything changed, however it was written, so no code has to
+        invalidate the cache (docs/decisions/0028).
         """
-        connection = self.at_one_moment()  # or old answers would meet newer rows
-        ask = "PRAGMA data_version" if is_sqlite(self) else "SELECT pg_current_snapshot()::text"
-        now = connection.exec_driver_sql(ask).scalar_one()
-        then, answers = connection.info.get("answers", (None, {}))
-        if now == then and len(answers) < self.MOST:
+        connection = self.at_one_moment()  # Otherwise cached results could be mixed with newer rows.
+        version_sql = "PRAGMA data_version" if is_sqlite(self) else "SELECT pg_current_snapshot()::text"
+        version = connection.exec_driver_sql(version_sql).scalar_one()
+        cached_version, answers = connection.info.get("answers", (None, {}))
+        if version == cached_version and len(answers) < self.MOST:
             self.answers = answers
-        connection.info["answers"] = now, self.answers
+        connection.info["answers"] = version, self.answers
 
     def end(self) -> None:
-        """Give the connection back. At a ROLLBACK psycopg would have the server forget all its plans."""
+        """Release the connection. Commit on PostgreSQL: psycopg discards prepared plans on ROLLBACK."""
         if self.in_transaction():
             with self:
                 if not is_sqlite(self):
@@ -64,10 +65,10 @@ class Reading(Session):
 
 
 def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
-    """*query*, asked once in a `Reading` for the same (hashable) arguments.
+    """Cache the results of *query* in a `ReadOnlySession`, keyed by its (hashable) arguments.
 
-    Its answer may reach the next page, of anybody: so it depends on rows and arguments alone, not on the time
-    or on who asks, it holds no row of the ORM, and nobody changes it.
+    A cached result may be served to any user's next page. It must therefore depend only on the database and
+    the arguments, not on the time or the actor. It must not contain ORM objects or be mutated.
     """
 
     @wraps(query)
@@ -76,11 +77,11 @@ def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concat
             return query(session, *args, **kw)
         key = (query, args, *kw.items())
         if key not in session.answers:
-            before, session.timeless = session.timeless, True
+            was_timeless, session.timeless = session.timeless, True
             try:
                 session.answers[key] = query(session, *args, **kw)
             finally:
-                session.timeless = before
+                session.timeless = was_timeless
         return cast("T", session.answers[key])
 
     return remembered
@@ -90,9 +91,10 @@ TIME = "time of the act"
 
 
 def time_of(session: Session) -> datetime:
-    """The time of the act that this transaction carries out; the present one where there is no act.
+    """Return the time of the transaction's actor, or the current time if it has none.
 
-    For what is derived from time (an authority that has ended) in queries that get a session alone.
+    Use it for time-dependent values, such as an expired authority, in queries that receive only a session.
+    Raises `RuntimeError` inside a `cached_query`.
     """
     if isinstance(session, Reading) and session.timeless:
         raise RuntimeError("an answer that is remembered was about to depend on the time")
@@ -101,5 +103,5 @@ def time_of(session: Session) -> datetime:
 
 
 def is_sqlite(session: Session) -> bool:
-    """Whether it is one of SQLite; else it is one of PostgreSQL."""
+    """Return True on SQLite and False on PostgreSQL."""
     return session.get_bind().dialect.name == "sqlite"

@@ -1,4 +1,4 @@
-"""Statements that are asked often, or that the two databases spell differently."""
+"""Prepared statements for hot paths, bulk inserts, and SQL that differs between the two databases."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ T = TypeVar("T")
 M = TypeVar("M", bound=Base)
 
 _FEW: Final = 8
-"""Up to so many ids that are asked for, or rows that are inserted, each number has a statement of its own."""
+"""Up to this many ids in an IN list, or rows in an INSERT, each count gets its own compiled statement."""
 _compiled: dict[Hashable, Compiled] = {}
 
 
@@ -36,12 +36,16 @@ def rows_of(
     shape: tuple[Hashable, ...],
     given: Mapping[str, Any],
 ) -> Sequence[Any]:
-    """The rows of ``build(*shape)``, whose placeholders are *given*; it is built once (for this package)."""
+    """Execute ``build(*shape)`` with the parameters *given*, and return its rows.
+
+    The statement is built and compiled once per *shape*. Internal to `portal.db`.
+    """
     bind = session.get_bind()
     key = bind.dialect.name, build, shape
     if (statement := _compiled.get(key)) is None:
         statement = _compiled[key] = Compiled(build(*shape), bind.dialect)
-    # At READ COMMITTED each statement sees its own moment anyway, and who only reads holds no lock.
+    # No transaction is needed: at READ COMMITTED each statement has its own snapshot, and plain reads hold no
+    # locks.
     is_alone = isinstance(session, Reading) and not session.in_transaction() and not is_sqlite(session)
     if is_alone and statement.only_reads and isinstance(bind, sa.Engine):
         return statement.rows_alone(bind, given)
@@ -59,67 +63,72 @@ def prepared(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, 
 @overload
 def prepared(build: Callable[P, sa.Executable]) -> Callable[Concatenate[Session, P], Sequence[Any]]: ...
 def prepared(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
-    """What gives the rows of the statement that *build* makes; for what pages and sign-offs ask.
+    """Turn the statement builder *build* into a fast query function, for pages and sign-offs.
 
-    Putting a statement together and keeping track of its rows take several times as long as the database.
-    So *build* is called once, with placeholders for its arguments, and the rows have their model's columns
-    but cannot be changed. Arguments are given by position; a tuple of ids is for ``IN``, and an empty one
-    finds nothing. It is asked `cached_query`, unless one of them is a time.
+    Building a statement and tracking ORM objects takes several times longer than the query itself. So *build*
+    is called once, with placeholders as arguments, and the rows are immutable tuples with the model's
+    columns.
+
+    Pass arguments by position. A tuple of ids is used for ``IN``, and an empty tuple returns no rows. Results
+    are cached as by `cached_query`, unless an argument is a datetime.
     """
     names = tuple(inspect.signature(build).parameters)
     for_many = cache(lambda: build(*map(sa.bindparam, names)))
 
-    def for_few(*places: str | tuple[str, ...]) -> Any:
+    def for_few(*param_names: str | tuple[str, ...]) -> Any:
         return build(
-            *(sa.bindparam(one) if isinstance(one, str) else [*map(sa.bindparam, one)] for one in places)
+            *(
+                sa.bindparam(name) if isinstance(name, str) else [*map(sa.bindparam, name)]
+                for name in param_names
+            )
         )
 
-    def afresh(session: Session, *given: Any) -> Sequence[Any]:
-        values = dict(zip(names, given, strict=True))
-        places: list[str | tuple[str, ...]] = [*names]
-        for number, one in enumerate(given):
-            if isinstance(one, tuple):
-                if len(one) > _FEW:
+    def afresh(session: Session, *args: Any) -> Sequence[Any]:
+        values = dict(zip(names, args, strict=True))
+        param_names: list[str | tuple[str, ...]] = [*names]
+        for number, arg in enumerate(args):
+            if isinstance(arg, tuple):
+                if len(arg) > _FEW:
                     return _flushed(session).execute(for_many(), values).all()
-                each = {f"{names[number]}__{place}": value for place, value in enumerate(one)}
-                values, places[number] = values | each, tuple(each)
-        return rows_of(session, for_few, tuple(places), values)
+                expanded = {f"{names[number]}__{index}": value for index, value in enumerate(arg)}
+                values, param_names[number] = values | expanded, tuple(expanded)
+        return rows_of(session, for_few, tuple(param_names), values)
 
     remembered = cached_query(afresh)
 
-    def ask(session: Session, *given: Any) -> Sequence[Any]:
-        if () in given:
+    def ask(session: Session, *args: Any) -> Sequence[Any]:
+        if () in args:
             return ()
-        lasts = isinstance(session, Reading) and not any(isinstance(one, datetime) for one in given)
-        return (remembered if lasts else afresh)(session, *given)
+        is_cacheable = isinstance(session, Reading) and not any(isinstance(arg, datetime) for arg in args)
+        return (remembered if is_cacheable else afresh)(session, *args)
 
     return ask
 
 
 def row(session: Session, model: type[M], *key: Any) -> M | None:
-    """The row of *model* with this primary key, as `prepared` gives them; None if there is none."""
+    """Return the row of *model* with this primary key as an immutable tuple, or None."""
     return first(_with_key(session, model.__table__, key))
 
 
 def rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> Sequence[M]:
-    """Those rows of *model* that there are with these primary keys, some dozens at most; in any order."""
-    given = {f"key_{n}_{place}": part for n, key in enumerate(keys) for place, part in enumerate(key)}
-    return rows_of(session, _by_keys, (model.__table__, len(keys)), given) if keys else ()
+    """Return the existing rows of *model* for a few dozen primary keys at most, in any order."""
+    params = {f"key_{n}_{index}": part for n, key in enumerate(keys) for index, part in enumerate(key)}
+    return rows_of(session, _by_keys, (model.__table__, len(keys)), params) if keys else ()
 
 
 def _by_keys(table: sa.FromClause, count: int) -> sa.Executable:
-    """Not ``(a, b) IN …``, for which SQLite reads the whole table; nor OR, for which PostgreSQL may."""
+    """Use UNION ALL: SQLite scans the whole table for ``(a, b) IN …``, and PostgreSQL may for OR."""
     parts = list(enumerate(table.primary_key))
     return sa.union_all(
         *(
-            table.select().where(*(column == sa.bindparam(f"key_{n}_{place}") for place, column in parts))
+            table.select().where(*(column == sa.bindparam(f"key_{n}_{index}") for index, column in parts))
             for n in range(count)
         )
     )
 
 
 def first(rows: Sequence[T]) -> T | None:
-    """The first of *rows*; None if there is none."""
+    """Return the first of *rows*, or None if it is empty."""
     return rows[0] if rows else None
 
 
@@ -129,17 +138,20 @@ def _with_key(session: Session, table: sa.FromClause, key: tuple[Any, ...]) -> S
 
 
 def by_key(table: sa.FromClause) -> sa.Select[Any]:
-    """The SELECT of one row, whose placeholders `keyed` fills (for this package)."""
+    """Build a SELECT by primary key, to be used with `primary_key_params`. Internal to `portal.db`."""
     return table.select().where(*(column == sa.bindparam(column.name) for column in table.primary_key))
 
 
 def keyed(table: sa.FromClause, key: tuple[Any, ...]) -> dict[str, Any]:
-    """The parts of a primary key, by their columns' names (for this package)."""
+    """Map primary key column names to the values in *key*. Internal to `portal.db`."""
     return {column.name: part for column, part in zip(table.primary_key, key, strict=True)}
 
 
 def holds(column: sa.ColumnElement[str] | Any, words: Iterable[Iterable[str]]) -> sa.ColumnElement[bool]:
-    """That *column*, kept by `portal.core.normalization.stored`, holds what `asked` gave; without wildcards."""
+    """Return an SQL condition that a search column matches a parsed query. Wildcards are escaped.
+
+    See `build_search_text` and `parse_search_query` in `portal.core.normalization`.
+    """
     conditions = (
         sa.or_(sa.false(), *(column.contains(form, autoescape=True) for form in word)) for word in words
     )
@@ -153,36 +165,39 @@ class _JsonField(FunctionElement[str]):
 
 @compiles(_JsonField)
 def _taking_out(element: _JsonField, compiler: SQLCompiler, **kw: Any) -> str:
-    column, name = (compiler.process(one, **kw) for one in element.clauses)
+    column, name = (compiler.process(clause, **kw) for clause in element.clauses)
     if compiler.dialect.name == "sqlite":
         return f"json_extract({column}, '$.' || {name})"
     return f"CAST(CAST({column} AS JSON) -> {name} AS TEXT)"
 
 
 def json_field(column: Any, name: str) -> sa.ColumnElement[Any]:
-    """The member *name* of a `Json` column, taken out by the database: the rest is not read.
+    """Extract the key *name* from a `Json` column in SQL, without fetching the rest.
 
-    What comes back is JSON text, or a value that the driver has read already.
+    The result is JSON text, or a value that the driver has already decoded.
     """
     return _JsonField(column, name)
 
 
 def clock(session: Session) -> datetime | None:
-    """The time (UTC) on the database's machine; None where the database is a file of this one."""
+    """Return the database server's time in UTC, or None on SQLite, which has no server."""
     if is_sqlite(session):
         session.execute(sa.select(sa.literal(1)))
         return None
-    there: datetime = session.scalars(sa.select(sa.func.clock_timestamp())).one()
-    return there.astimezone(UTC)
+    server_time: datetime = session.scalars(sa.select(sa.func.clock_timestamp())).one()
+    return server_time.astimezone(UTC)
 
 
 def insert(session: Session, table: type[Base]) -> Any:
-    """An INSERT that can say what to do where the row is there already (``on_conflict_do_…``)."""
+    """Return a dialect-specific INSERT that supports upserts (``on_conflict_do_…``)."""
     return (sqlite.insert if is_sqlite(session) else postgresql.insert)(table)
 
 
 def insert_new(session: Session, table: type[Base], key: str, /, **values: Any) -> bool:
-    """Insert a row unless its unique column *key* is taken; whether it was. For what every act writes."""
+    """Insert a row unless the unique column *key* conflicts, and return whether it was inserted.
+
+    The statement is precompiled, for rows that every action writes.
+    """
     return bool(rows_of(session, _unless_taken, (is_sqlite(session), table.__table__, key, *values), values))
 
 
@@ -204,35 +219,38 @@ def _inserting(table: sa.Table, count: int, *names: str) -> sa.Insert:
 def bulk_insert(
     session: Session, table: sa.FromClause, rows: Iterable[Mapping[str, Any]], *, batch: int = 5_000
 ) -> int:
-    """Insert rows past the ORM, in batches, so that memory does not grow with their number; how many."""
+    """Insert rows without the ORM, in batches to bound memory use, and return their count."""
     assert isinstance(table, sa.Table)
-    left, count = iter(rows), 0
-    while some := list(islice(left, batch)):
-        count += len(some)
-        if len(some) > _FEW or len(some[0]) < len(table.columns):  # defaults are SQLAlchemy's business
-            session.execute(table.insert(), some)
+    remaining, count = iter(rows), 0
+    while chunk := list(islice(remaining, batch)):
+        count += len(chunk)
+        if len(chunk) > _FEW or len(chunk[0]) < len(table.columns):  # Only SQLAlchemy can fill in defaults.
+            session.execute(table.insert(), chunk)
         else:
-            given = {f"{name}__{n}": value for n, one in enumerate(some) for name, value in one.items()}
-            rows_of(session, _inserting, (table, len(some), *some[0]), given)
+            params = {
+                f"{name}__{n}": value for n, record in enumerate(chunk) for name, value in record.items()
+            }
+            rows_of(session, _inserting, (table, len(chunk), *chunk[0]), params)
     return count
 
 
 def bulk_copy(session: Session, table: sa.FromClause, columns: Mapping[str, Sequence[Any]]) -> None:
-    """Insert very many rows, given by column, the quickest way there is: as the driver stores them.
+    """Insert many rows, given by column, as fast as possible. Uses COPY on PostgreSQL.
 
-    No type of the columns is asked: a `Json` column takes canonical JSON as text. On PostgreSQL it is COPY.
+    Column types do not convert the values, so pass them as the driver expects: canonical JSON text for a
+    `Json` column.
     """
     assert isinstance(table, sa.Table)
     session.flush()
     names = ", ".join(columns)
     rows = zip(*columns.values(), strict=True)
     if is_sqlite(session):
-        places = ", ".join("?" * len(columns))
-        given = list(rows)
-        if given:
+        placeholders = ", ".join("?" * len(columns))
+        records = list(rows)
+        if records:
             session.connection().exec_driver_sql(
-                f"INSERT INTO {table.name} ({names}) VALUES ({places})",  # noqa: S608 - our own names
-                given,
+                f"INSERT INTO {table.name} ({names}) VALUES ({placeholders})",  # noqa: S608 - the names come from our own code
+                records,
             )
         return
     _copy(session.connection(), f"COPY {table.name} ({names}) FROM STDIN", rows)

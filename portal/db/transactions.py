@@ -1,4 +1,4 @@
-"""The one way in and out of a transaction: `run` and `read`."""
+"""Run use cases and queries in transactions (`run` and `read`), with retries and error translation."""
 
 from __future__ import annotations
 
@@ -28,13 +28,12 @@ _HOOKS = "before_commit"
 _TAKEN_SQLITE = {"SQLITE_CONSTRAINT_UNIQUE", "SQLITE_CONSTRAINT_PRIMARYKEY"}
 _TAKEN_POSTGRES = "23505"  # unique_violation
 _LOST_RACE_STATES = {"40001", "40P01"}  # serialization failure, deadlock
-# query canceled, lock not available, idle in transaction: `Limits`. The portal itself never asks with NOWAIT.
+# Query canceled, lock not available, idle in transaction. These come from `DatabaseTimeouts`, as the portal
+# never uses NOWAIT.
 _OUT_OF_TIME = {"57014", "55P03", "25P03"}
-# Shut down, crashed, starting. A server that is silent gives no state.
+# The server has shut down, crashed or is starting. A silent server gives no SQLSTATE.
 _GONE = {"57P01", "57P02", "57P03"}
-_DEMOTED = (
-    "25006"  # read-only: the server that took writes is another now; where reading was asked for, a mistake
-)
+_DEMOTED = "25006"  # Read-only transaction: a failover if we were writing, otherwise a bug.
 _SQLITE_LOCKED = "database is locked"
 _DISK_FULL = "53100"
 _NO_ROOM = msg(
@@ -44,7 +43,7 @@ _NO_ROOM = msg(
 
 
 def before_commit(session: Session, hook: Callable[[Session], None], *, once_key: str | None = None) -> None:
-    """Have *hook* called right before the commit; with *once_key*, only the first of that key."""
+    """Register *hook* to run just before the commit. Only the first hook per *once_key* is kept."""
     hooks: dict[str, Callable[[Session], None]] = session.info.setdefault(_HOOKS, {})
     hooks.setdefault(once_key or f"hook-{len(hooks)}", hook)
 
@@ -60,9 +59,10 @@ def _commit(session: Session) -> None:
 
 @contextmanager
 def _in_time(*, writing: bool) -> Iterator[None]:
-    """Make `Busy` of a time-out that struck or a full disk, and `Unreachable` of a server that is gone.
+    """Convert database failures to `DatabaseBusyError` or `DatabaseUnreachableError`.
 
-    Outside the transaction, so that nobody goes on within it.
+    The former is for a timeout or a full disk, the latter for a lost server. This wraps the transaction from
+    outside, so that no code can catch the error and continue within it.
     """
     try:
         yield
@@ -82,10 +82,10 @@ def _in_time(*, writing: bool) -> Iterator[None]:
 
 @contextmanager
 def transaction(database: Database | None = None) -> Iterator[Session]:
-    """One write transaction: committed at the end, rolled back on any exception.
+    """Open a write transaction that commits at the end of the block and rolls back on any exception.
 
-    Raises `Busy` where a time-out of the database struck, its disk is full or its standby is missing;
-    `Unreachable` where it is gone.
+    Raises `DatabaseBusyError` on a database timeout, a full disk or a missing standby, and
+    `DatabaseUnreachableError` if the server is down.
     """
     database = database or current()
     try:
@@ -99,7 +99,7 @@ def transaction(database: Database | None = None) -> Iterator[Session]:
 
 
 def _require_standby(session: Session, database: Database) -> None:
-    """Refuse at once: all who went on would wait in the COMMIT, and leave no thread for those who read."""
+    """Fail fast without a standby: writers would block in COMMIT and leave no threads for readers."""
     session.connection()
     if database.lacks_standby:
         raise Busy(
@@ -111,7 +111,7 @@ def _require_standby(session: Session, database: Database) -> None:
 
 
 def _lost_a_race(error: DBAPIError) -> bool:
-    """Whether somebody else was faster; a missing value or a foreign key to nothing is a mistake of ours."""
+    """Return whether *error* comes from a race. NOT NULL and foreign key violations are bugs instead."""
     if isinstance(error, IntegrityError):
         name = getattr(error.orig, "sqlite_errorname", "")
         return name in _TAKEN_SQLITE or getattr(error.orig, "sqlstate", None) == _TAKEN_POSTGRES
@@ -123,8 +123,11 @@ _told: Callable[[Callable[..., Any], str], None] | None = None
 
 
 def watch(told: Callable[[Callable[..., Any], str], None] | None) -> None:
-    """Have *told* called after each use case: with it and ``done``, the code of its refusal, or ``error``."""
-    global _told  # noqa: PLW0603 - one process, one installation
+    """Register a callback that receives each finished use case and its outcome.
+
+    The outcome is ``done``, the code of a `PortalError`, or ``error``.
+    """
+    global _told  # noqa: PLW0603 - one installation per process
     _told = told
 
 
@@ -132,30 +135,33 @@ _committed: ContextVar[str | None] = ContextVar("rensho_committed", default=None
 
 
 def has_committed(request_id: str) -> bool:
-    """Whether this thread's last use case was of that request: what fails afterwards has not undone it."""
+    """Return whether this thread's last committed use case belongs to *request_id*.
+
+    If so, a later failure in the request has not undone it.
+    """
     return _committed.get() == request_id
 
 
 def run(
     use_case: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
-    """Carry out *use_case* in one write transaction; try once more if it lost a race.
+    """Run *use_case* in one write transaction, retrying once if it loses a race.
 
-    Raises what the use case raises, `Conflict` where the second try is lost too, and `Busy` where the
-    database was not free in time.
+    Raises whatever the use case raises, `Conflict` if the retry loses too, and `DatabaseBusyError` if the
+    database times out.
     """
     outcome = "error"
     try:
-        answer = _run(use_case, act, *args, **kw)
+        result = _run(use_case, act, *args, **kw)
         outcome = "done"
         _committed.set(act.request_id)
-    except PortalError as refused:
-        outcome = refused.code
+    except PortalError as error:
+        outcome = error.code
         raise
     finally:
         if _told is not None:
             _told(use_case, outcome)
-    return answer
+    return result
 
 
 def _run(
@@ -184,15 +190,15 @@ def _run(
 
 @dataclass
 class _Page:
-    """The transaction that waits for a page's next query, and how often it had to `look_again`."""
+    """A page's idle read transaction, and the number of `refresh_snapshot` calls so far."""
 
     waiting: Reading | None = None
     looks: int = 0
 
     @contextmanager
     def reading(self) -> Iterator[Reading]:
-        # Taken away meanwhile, so that a query within this one gets its own.
-        session, looks, self.waiting = self.waiting or current().readers(), self.looks, None
+        # Detach the session while it is in use, so that a nested query gets its own.
+        session, refreshes, self.waiting = self.waiting or current().readers(), self.looks, None
         try:
             if not session.in_transaction():
                 session.recall()
@@ -202,13 +208,13 @@ class _Page:
             raise
         self.end()
         self.waiting = session
-        if self.looks != looks:
+        if self.looks != refreshes:
             self.end()
 
     def end(self) -> None:
         session, self.waiting = self.waiting, None
         if session is not None:
-            with suppress(DBAPIError):  # all that it was asked is answered
+            with suppress(DBAPIError):  # All of its queries have already succeeded.
                 session.end()
 
 
@@ -217,7 +223,7 @@ _page: ContextVar[_Page | None] = ContextVar("rensho_page", default=None)
 
 @contextmanager
 def one_page() -> Iterator[None]:
-    """Every `read` within shares one transaction, and what that was told; after a write another begins."""
+    """Make every `read` in the block share one transaction and cache. A write starts a new one."""
     page = _Page()
     before = _page.set(page)
     try:
@@ -228,7 +234,7 @@ def one_page() -> Iterator[None]:
 
 
 def look_again() -> None:
-    """Within `one_page`, have the next `read` see all that was committed since the page began."""
+    """Make the next `read` in a `shared_read_transaction` see everything committed so far."""
     if (page := _page.get()) is not None:
         page.looks += 1
         page.end()
@@ -237,7 +243,7 @@ def look_again() -> None:
 def read(
     query: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
-    """Answer *query* in one read-only transaction: its own, or that of `one_page`."""
+    """Run *query* in a read-only transaction: its own, or that of `shared_read_transaction`."""
     page = _page.get()
     with _in_time(writing=False), page.reading() if page else _reading() as session:
         session.info[TIME] = act.at

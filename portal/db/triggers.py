@@ -1,8 +1,7 @@
-"""What the database itself refuses, whoever asks: triggers that keep evidence as it was written. Pure.
+"""SQL for the triggers that make evidence tables append-only.
 
-A table is append-only, or so but for columns that are named: the state of a vote moves on, what it is
-about does not. Whoever owns the tables can take a trigger away, so this is no proof (the log is); it stops a
-mistake of a program or of a person at a console.
+A table can exempt some columns: a vote's state changes, but its subject does not. The table owner can drop a
+trigger, so this is not tamper evidence (the audit log is). It guards against bugs and operator mistakes.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ _FUNCTION: Final = (
 
 
 def append_only_sql(table: str, dialect: str, *, updatable: bool = False) -> list[str]:
-    """The statements that make *table* refuse DELETE and, unless *updatable*, UPDATE."""
+    """Return the statements that make *table* reject DELETE and, unless *updatable*, UPDATE."""
     verbs = ["DELETE"] if updatable else ["UPDATE", "DELETE"]
     if dialect == "sqlite":
         return [_sqlite(table, f"no_{verb.lower()}", verb) for verb in verbs]
@@ -25,7 +24,7 @@ def append_only_sql(table: str, dialect: str, *, updatable: bool = False) -> lis
 
 
 def kept_sql(table: str, dialect: str, columns: Iterable[str]) -> list[str]:
-    """The statements that make *table* refuse an UPDATE which gives one of *columns* another value."""
+    """Return the statements that make *table* reject an UPDATE that changes any of *columns*."""
     if dialect == "sqlite":
         changed = " OR ".join(f"OLD.{name} IS NOT NEW.{name}" for name in columns)
         return [_sqlite(table, "keeps", "UPDATE", changed)]
@@ -34,7 +33,10 @@ def kept_sql(table: str, dialect: str, columns: Iterable[str]) -> list[str]:
 
 
 def untruncated_sql(table: str, dialect: str) -> list[str]:
-    """The statements that make *table* refuse TRUNCATE, which triggers of rows do not see (SQLite: none)."""
+    """Return the statements that make *table* reject TRUNCATE, which bypasses row triggers.
+
+    SQLite needs none.
+    """
     if dialect == "sqlite":
         return []
     trigger = (
@@ -45,7 +47,7 @@ def untruncated_sql(table: str, dialect: str) -> list[str]:
 
 
 def drop_sql(table: str, dialect: str, *names: str) -> list[str]:
-    """The statements that take triggers away again; *names* as ``no_delete``, ``keeps``."""
+    """Return the statements that drop the triggers *names*, such as ``no_delete`` or ``keeps``."""
     where = "" if dialect == "sqlite" else f" ON {table}"
     return [f"DROP TRIGGER {table}_{name}{where}" for name in names]
 

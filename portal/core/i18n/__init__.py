@@ -1,1 +1,1 @@
-"""Messages, dates, salutations, labels."""
+"""Internationalization: translatable messages, dates, salutations and labels."""

@@ -1,7 +1,6 @@
-"""Well-known categories of members in the reader's language; any other is shown as it was typed. Pure.
+"""Translate well-known member categories for display. Other categories are shown as entered.
 
-The registry keeps what the association typed, and votes count by exactly that; only what people read
-goes through here.
+The registry stores the category exactly as entered, and votes are counted by that value.
 """
 
 from __future__ import annotations
@@ -44,23 +43,23 @@ def _key(text: str) -> str:
 
 
 _BY_KEY: Final[Mapping[str, LazyMessage]] = {
-    _key(word): sentence for sentence, others in _KNOWN for word in (sentence.msgid, *others)
+    _key(word): label for label, synonyms in _KNOWN for word in (label.msgid, *synonyms)
 }
 
 
 @dataclass(frozen=True)
 class Typed(LazyMessage):
-    """A word of the association's own, the same in every language."""
+    """Text entered by the association, which is the same in every language."""
 
-    def render(self, language: str) -> str:  # noqa: ARG002 - the same in every language
+    def render(self, language: str) -> str:  # noqa: ARG002 - the text is not translated
         return self.msgid
 
 
 def category_words(category: str) -> LazyMessage:
-    """A category as people read it: ``publishing`` and ``出版`` alike, in the reader's language."""
+    """Return the translatable label of a category. ``publishing`` and ``出版`` give the same label."""
     return _BY_KEY.get(_key(category)) or Typed(category)
 
 
 def is_field(category: str) -> bool:
-    """Whether a category says in which field a member works, and not only what it is."""
+    """Return whether a category names an industry, unlike "association" and "other"."""
     return category_words(category).msgid not in _NO_FIELD

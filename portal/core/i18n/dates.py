@@ -1,7 +1,7 @@
-"""How days and times are written for one reader: in the reader's language, calendar and time zone. Pure.
+"""Format dates and times in a user's language, calendar and time zone.
 
-A time is never written without its zone. English is written as Europe and Japan read it: the day before
-the month, hours from 0 to 23 (CLDR's ``en-150``).
+Times are always shown with their zone. English uses the format familiar in Europe and Japan: day before month
+and a 24-hour clock (CLDR ``en-150``).
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from portal.core.i18n.era import era_date
 from portal.core.i18n.messages import SOURCE, LazyMessage
 
 CALENDARS: Final = ("western", "era")
-"""How a Japanese date is counted: 2026年, or 令和8年."""
+"""The ways to number years in a Japanese date: 2026年 or 令和8年."""
 _AS_WRITTEN: Final = {"en": "en_150"}
 
 
 @dataclass(frozen=True)
 class Style:
-    """One reader's way: a BCP 47 tag, an IANA zone, and whether Japanese dates are counted by era."""
+    """A user's date preferences: a BCP 47 tag, an IANA zone, and whether to use Japanese eras."""
 
     language: str = SOURCE
     zone: str = "Asia/Tokyo"
@@ -35,7 +35,7 @@ class Style:
 
 @lru_cache(maxsize=64)
 def locale_of(tag: str) -> Locale:
-    """Babel's locale of a BCP 47 tag; English where it knows none."""
+    """Return the Babel locale for a BCP 47 tag, falling back to English."""
     try:
         return Locale.parse(_AS_WRITTEN.get(tag, tag).replace("-", "_"))
     except (UnknownLocaleError, ValueError):
@@ -44,9 +44,9 @@ def locale_of(tag: str) -> Locale:
 
 @lru_cache(maxsize=1)
 def zones() -> tuple[str, ...]:
-    """The time zones that a person may choose: IANA names of places, and UTC."""
-    places = (name for name in available_timezones() if name.partition("/")[0] in _REGIONS and "/" in name)
-    return (*sorted(places), "UTC")
+    """Return the time zones that a user can choose: geographic IANA names and UTC."""
+    names = (name for name in available_timezones() if name.partition("/")[0] in _REGIONS and "/" in name)
+    return (*sorted(names), "UTC")
 
 
 _REGIONS: Final = frozenset(
@@ -55,13 +55,20 @@ _REGIONS: Final = frozenset(
 
 
 def zone_of_country(code: str, at: datetime) -> str | None:
-    """The time zone of a country (ISO 3166-1 alpha-2); None where not all its clocks agree at *at*."""
-    places = [name for name in get_global("territory_zones").get(code.upper(), ()) if name in zones()]
-    return places[0] if len({at.astimezone(ZoneInfo(name)).utcoffset() for name in places}) == 1 else None
+    """Return the time zone of a country (ISO 3166-1 alpha-2).
+
+    Returns None unless all of the country's zones have the same UTC offset at *at*.
+    """
+    zone_names = [name for name in get_global("territory_zones").get(code.upper(), ()) if name in zones()]
+    return (
+        zone_names[0]
+        if len({at.astimezone(ZoneInfo(name)).utcoffset() for name in zone_names}) == 1
+        else None
+    )
 
 
 def write_day(day: date, style: Style, *, weekday: bool = False) -> str:
-    """*day* as ``26 Nov 2026``, ``2026年11月26日`` or ``令和8年11月26日``; with its weekday if wanted."""
+    """Format *day* as ``26 Nov 2026``, ``2026年11月26日`` or ``令和8年11月26日``, with optional weekday."""
     locale = locale_of(style.language)
     if locale.language != "ja":
         return (
@@ -74,13 +81,13 @@ def write_day(day: date, style: Style, *, weekday: bool = False) -> str:
 
 
 def write_time(local: datetime, style: Style) -> str:
-    """The hour and minute of *local*, which is in the reader's zone already."""
+    """Format the hour and minute of *local*, which must already be in the user's zone."""
     locale = locale_of(style.language)
     return str(format_time(local.time(), "short", locale=locale))
 
 
 def zone_name(local: datetime) -> str:
-    """The short name of the zone at this time, ``JST``; where it has none, its distance: ``UTC+4``."""
+    """Return the zone's abbreviation (``JST``), or its offset (``UTC+4``) if it has none."""
     name = local.tzname() or ""
     if name[:1].isalpha():
         return name
@@ -90,7 +97,7 @@ def zone_name(local: datetime) -> str:
 
 
 def localised(instant: datetime, style: Style) -> datetime:
-    """An aware time in the reader's zone; in UTC where the zone is not known (any more)."""
+    """Convert an aware datetime to the user's zone, or to UTC if that zone is unknown."""
     try:
         return instant.astimezone(ZoneInfo(style.zone))
     except (KeyError, ValueError, OSError):
@@ -98,17 +105,18 @@ def localised(instant: datetime, style: Style) -> datetime:
 
 
 def write_instant(instant: datetime, style: Style, *, weekday: bool = False) -> tuple[str, str]:
-    """An aware time as (day and time, zone): ``("26 Nov 2026, 18:30", "JST")``."""
+    """Format an aware datetime as (date and time, zone): ``("26 Nov 2026, 18:30", "JST")``."""
     local = localised(instant, style)
-    # "{1}, {0}" in English, "{1} {0}" in Japanese, where a full-width bracket needs no space after it.
-    joined = str(get_datetime_format("medium", locale_of(style.language))).replace("'", "")
-    text = joined.replace("{1}", write_day(local.date(), style, weekday=weekday)).replace("） ", "）")
+    # The pattern is "{1}, {0}" in English and "{1} {0}" in Japanese, where a full-width bracket needs no
+    # space after it.
+    pattern = str(get_datetime_format("medium", locale_of(style.language))).replace("'", "")
+    text = pattern.replace("{1}", write_day(local.date(), style, weekday=weekday)).replace("） ", "）")
     return text.replace("{0}", write_time(local, style)), zone_name(local)
 
 
 @dataclass(frozen=True)
 class Day(LazyMessage):
-    """A day as a part of a sentence."""
+    """A date that is formatted in the language of the enclosing message."""
 
     day: date = date.min
 
@@ -117,5 +125,5 @@ class Day(LazyMessage):
 
 
 def on(day: date) -> Day:
-    """*day* as a part of a sentence, written in its reader's language."""
+    """Wrap *day* as a message parameter that is formatted in the reader's language."""
     return Day("%(day)s", day=day)

@@ -1,17 +1,16 @@
-"""Where in an input a problem is: a short place for machines, and its words for people.
+"""Turn the machine-readable location of a validation error into a translatable label.
 
-A place is written in one of these ways, and stays the same whatever language anybody reads::
+A location is the same in every language and has one of these forms::
 
     reason                       a field
     line 3, email                a field in a line
-    line 3, column Mail          a cell of a table, by the heading that the table itself has
+    line 3, column Mail          a table cell, by the table's own header
     brief.toml, line 31, facts[2].exhibits
-    ja/line 12                   the editing text of one language
+    ja/line 12                   the editor text of one language
     condition.of[2].at_least     a path in a JSON or TOML document
     demand 2                     the second demand of a letter
 
-`words_of` says it as a sentence; a part that it does not know (a file's name, the heading of a column
-in somebody's own table) stays as it is.
+`describe_error_location` leaves unknown parts, such as a file name or a column header, unchanged.
 """
 
 from __future__ import annotations
@@ -88,7 +87,7 @@ FIELDS: Final[Mapping[str, LazyMessage]] = {
     "translation": msg("The other language"),
     "weight": msg("Weight"),
 }
-"""What people call the fields that a use case may refuse. A form that has the field says its own label."""
+"""Labels for the fields that a use case can reject. A form that has the field uses its own label."""
 
 _PATH: Final = re.compile(r"(\w+)[.\[].*")
 _NUMBERED: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
@@ -98,12 +97,12 @@ _NUMBERED: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
 
 
 def words_of(place: str) -> str | LazyMessage:
-    """A place as people say it; the empty place is empty."""
+    """Return the human-readable label for a location. An empty location gives an empty label."""
     cell = re.fullmatch(r"(?:(.*), )?(line \d+), column (.*)", place, re.DOTALL)
     if cell:
-        # What follows "column" is the heading in somebody's own table: kept, and it may have commas in it.
-        words = _pair(_part(cell[2]), msg("column %(column)s", column=cell[3]))
-        return _pair(_part(cell[1]), words) if cell[1] else words
+        # The text after "column" is the user's own header. It may contain commas and is left unchanged.
+        label = _pair(_part(cell[2]), msg("column %(column)s", column=cell[3]))
+        return _pair(_part(cell[1]), label) if cell[1] else label
     language, slash, rest = place.partition("/")
     if slash and language in FIELDS:
         return _pair(FIELDS[language], words_of(rest))
@@ -116,9 +115,9 @@ def _pair(first: str | LazyMessage, second: str | LazyMessage) -> LazyMessage:
 
 
 def _part(place: str) -> str | LazyMessage:
-    for pattern, sentence in _NUMBERED:
+    for pattern, message in _NUMBERED:
         if match := pattern.fullmatch(place):
-            return msg(sentence.msgid, line=match[1], number=match[1])
+            return msg(message.msgid, line=match[1], number=match[1])
     path = _PATH.fullmatch(place)
     if path and path[1] in FIELDS:
         return msg("%(what)s (%(path)s)", what=FIELDS[path[1]], path=place)

@@ -1,7 +1,7 @@
-"""A sentence for a person, not yet in that person's language.
+"""Lazily translated messages and their gettext catalogues.
 
-Rules and use cases decide *what* is to be said; only the edge (page, mail, PDF, terminal) knows
-*to whom*. So they hand out a `LazyMessage`, and the edge renders it.
+Rules and use cases decide what a message says, but only the output layer (page, email, PDF, terminal) knows
+the reader's language. They therefore return a `LazyMessage`, which the output layer renders.
 """
 
 from __future__ import annotations
@@ -18,36 +18,39 @@ from portal.core.paths import PACKAGE_DIR
 
 TRANSLATIONS = PACKAGE_DIR / "translations"
 SOURCE = "en"
-"""The language in which the texts stand in the source; it needs no catalogue."""
+"""The language of the messages in the source code. It needs no catalogue."""
 
 
 def discovered(folder: Path) -> tuple[str, ...]:
-    """The languages of the portal's own words as BCP 47 tags: the source's, and one for each catalogue.
+    """Return the interface languages as BCP 47 tags: the source language, then one per catalogue.
 
-    A catalogue is a file ``<code>/LC_MESSAGES/messages.po`` in *folder*, its code written as gettext does
-    (``ja``, ``pt_BR``). Nothing else lists languages.
+    A catalogue is a file ``<code>/LC_MESSAGES/messages.po`` in *folder*, with a gettext-style code (``ja``,
+    ``pt_BR``). There is no other list of languages.
     """
     codes = sorted(path.parent.parent.name for path in folder.glob("*/LC_MESSAGES/messages.po"))
     return (SOURCE, *(tag for tag in (code.replace("_", "-") for code in codes) if tag != SOURCE))
 
 
 LANGUAGES: tuple[str, ...] = discovered(TRANSLATIONS)
-"""The languages of the portal's own words, as BCP 47 tags; the first is the source's."""
+"""The interface languages as BCP 47 tags, starting with the source language."""
 
 
 def fitting(tag: str, languages: tuple[str, ...] = LANGUAGES) -> str | None:
-    """The language of *languages* that a reader of *tag* is served by (``pt`` for ``pt-BR``), or None."""
-    folded = {one.casefold(): one for one in languages}
-    wanted = tag.replace("_", "-").casefold()
-    while wanted:
-        if wanted in folded:
-            return folded[wanted]
-        wanted = wanted.rpartition("-")[0]
+    """Return the best match for *tag* among *languages* (``pt`` for ``pt-BR``), or None."""
+    folded = {language.casefold(): language for language in languages}
+    candidate = tag.replace("_", "-").casefold()
+    while candidate:
+        if candidate in folded:
+            return folded[candidate]
+        candidate = candidate.rpartition("-")[0]
     return None
 
 
 def text_in(texts: Mapping[str, Any] | None, language: str) -> Any:
-    """Of *texts* by language that of *language*, else of its primary one, else English, else any; else ""."""
+    """Return the entry of *texts* for *language*.
+
+    Falls back to the primary language subtag, then English, then any non-empty entry, then "".
+    """
     texts = texts or {}
     for tag in (language, language.partition("-")[0], SOURCE):
         if texts.get(tag):
@@ -57,16 +60,16 @@ def text_in(texts: Mapping[str, Any] | None, language: str) -> Any:
 
 @lru_cache(maxsize=32)
 def catalogue(language: str) -> gettext.NullTranslations:
-    """The translations into *language*; what it lacks stays English."""
+    """Load the translations for *language*. Missing messages fall back to English."""
     code = language.replace("-", "_")
     return gettext.translation("messages", str(TRANSLATIONS), languages=[code], fallback=True)
 
 
 @dataclass(frozen=True)
 class LazyMessage:
-    """A message id (the English text, with ``%(name)s`` places) and what goes into the places.
+    """A message id (English text with ``%(name)s`` placeholders) and its parameters.
 
-    A parameter may itself be a sentence; it is rendered in the same language.
+    A parameter may itself be a `LazyMessage`, which is rendered in the same language.
     """
 
     msgid: str
@@ -75,28 +78,28 @@ class LazyMessage:
     n: int | None = None
 
     def render(self, language: str) -> str:
-        """The text in *language*; in English where that language has no translation."""
-        words = catalogue(language)
+        """Return the text in *language*, or in English if there is no translation."""
+        translations = catalogue(language)
         if self.plural is not None and self.n is not None:
-            text = words.ngettext(self.msgid, self.plural, self.n)
+            text = translations.ngettext(self.msgid, self.plural, self.n)
         else:
-            text = words.gettext(self.msgid)
+            text = translations.gettext(self.msgid)
         values = {
             key: value.render(language) if isinstance(value, LazyMessage) else value
             for key, value in self.params.items()
         }
-        # Without places there is nothing to fill in, and a "100 %" in the text must stay as it is.
+        # Skip formatting when there are no parameters, so that a literal "100 %" is left intact.
         return text % values if values else text
 
     def in_each(self, languages: Iterable[str]) -> dict[str, str]:
-        """The text by language, as records keep it."""
+        """Return the text keyed by language, the form in which records store it."""
         return {language: self.render(language) for language in languages}
 
     def __str__(self) -> str:
         return self.render(SOURCE)
 
     def as_json(self) -> dict[str, Any]:
-        """The sentence as JSON, so that it can be kept and rendered later; `from_json` gives it back."""
+        """Serialize the message so that it can be stored and rendered later. See `message_from_json`."""
         values = {key: _plain(value) for key, value in self.params.items()}
         return {"msgid": self.msgid, "params": values, "plural": self.plural, "n": self.n}
 
@@ -110,7 +113,7 @@ class _InLanguages(LazyMessage):
 
 
 def in_languages(texts: Mapping[str, str]) -> LazyMessage:
-    """Words that are there by language already, as a part of a sentence; not to be kept as JSON."""
+    """Wrap already translated texts as a message parameter. The result cannot be stored as JSON."""
     return _InLanguages("", texts=texts)
 
 
@@ -121,19 +124,19 @@ def _plain(value: object) -> object:
 
 
 def from_json(value: Mapping[str, Any]) -> LazyMessage:
-    """The sentence of `LazyMessage.as_json`."""
+    """Rebuild a message from the output of `LazyMessage.as_json`."""
     params = {
-        key: from_json(given) if isinstance(given, Mapping) else given
-        for key, given in value["params"].items()
+        key: from_json(param) if isinstance(param, Mapping) else param
+        for key, param in value["params"].items()
     }
     return LazyMessage(value["msgid"], MappingProxyType(params), value["plural"], value["n"])
 
 
 def msg(msgid: str, /, **params: object) -> LazyMessage:
-    """A sentence: ``say("%(name)s has signed.", name=...)``."""
+    """Create a translatable message: ``msg("%(name)s has signed.", name=...)``."""
     return LazyMessage(msgid, MappingProxyType(params))
 
 
 def msg_plural(singular: str, plural: str, n: int, /, **params: object) -> LazyMessage:
-    """A sentence that depends on a number, which is available in it as ``%(n)s``."""
+    """Create a message with singular and plural forms. The count is available as ``%(n)s``."""
     return LazyMessage(singular, MappingProxyType({"n": n, **params}), plural, n)

@@ -1,11 +1,11 @@
-"""How people and companies are addressed, and how their names are marked for readers and readers aloud. Pure.
+"""Honorifics, salutations, and language tags for the names of people and companies.
 
-In Japanese a person is 様 and a company or a department 御中, written after the name and never both for one
-addressee: where a person is named, the company above stands bare (the rule of the 敬称 in any guide to
-business letters). Other languages print names as they are; a salutation says the rest.
+In Japanese, 様 follows a person's name and 御中 follows a company or department. One addressee
+never gets both: if a person is named, the company has no honorific (the usual 敬称 rule for business
+letters). Other languages print names without one and rely on the salutation.
 
-Names are never changed: not their order (family name first, or last, as the person writes it), not the
-place of a company's form (株式会社 before or after, as registered; K.K., Co., Ltd.), not their spelling.
+Names are never altered. That includes their spelling, the order of family and given names, and the position
+of a company's legal form (株式会社 before or after, as registered; K.K.; Co., Ltd.).
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from portal.core.i18n.messages import SOURCE, LazyMessage, msg
 TO_PERSON: Final = "様"
 TO_COMPANY: Final = "御中"
 _TITLES: Final = ("様", "さま", "さん", "殿", "先生", "閣下", "御中", "各位", "宛")
-"""What ends a name that is addressed already, as somebody typed it."""
+"""Suffixes showing that a name was entered with an honorific."""
 
 
 def honoured(name: str, language: str, title: str) -> str:
-    """*name* with *title* (様, 御中) in Japanese, unless it has one already; else as it is."""
+    """Append *title* (様, 御中) to *name* in Japanese, unless it already has an honorific."""
     name = name.strip()
     if language.partition("-")[0] != "ja" or not name or name.endswith(_TITLES):
         return name
@@ -36,9 +36,9 @@ def honoured(name: str, language: str, title: str) -> str:
 
 
 def addressee_block(company: str, office: str, person: str, language: str) -> list[str]:
-    """The lines company, office, person of an address, those that are given, the last of them addressed.
+    """Return the non-empty lines of an address block: company, office, person.
 
-    The title is given once, to the innermost one: to the person, else to the office, else to the company.
+    Only the last line gets an honorific.
     """
     lines = [company.strip(), office.strip(), person.strip()]
     title = TO_PERSON if lines[2] else TO_COMPANY
@@ -47,7 +47,7 @@ def addressee_block(company: str, office: str, person: str, language: str) -> li
 
 
 def bare(name: str) -> str:
-    """*name* without a title that somebody typed after it, so that a sentence can give it its own."""
+    """Remove a trailing honorific from *name*, so that a message can add its own."""
     for title in (TO_PERSON, "さま", "殿", TO_COMPANY):
         if name.endswith(title) and name != title:
             return name.removesuffix(title).rstrip()
@@ -55,7 +55,7 @@ def bare(name: str) -> str:
 
 
 def salutation(company: str, person: str) -> LazyMessage | None:
-    """How a mail to a person at a company begins; either may be empty, and None where both are."""
+    """Return the opening of an email to a person at a company, or None if both names are empty."""
     company, person = bare(company), bare(person)
     if company and person:
         return msg("To %(member)s\nDear %(name)s,", member=company, name=person)
@@ -64,7 +64,7 @@ def salutation(company: str, person: str) -> LazyMessage | None:
     return msg("To %(member)s", member=company) if company else None
 
 
-# --- names in their scripts -------------------------------------------------------------------------
+# --- Scripts and language tags ---
 
 _SCRIPTS: Final = (
     ("HIRAGANA", "ja"),
@@ -92,65 +92,71 @@ _OF_SCRIPT: Final[Mapping[str, frozenset[str]]] = {
 
 
 def _scripts(text: str) -> tuple[str, ...]:
-    found = []
+    scripts = []
     for char in text:
         if char.isalpha():
             name = unicodedata.name(char, "").replace("FULLWIDTH ", "").replace("HALFWIDTH ", "")
-            found += [script for script, _ in _SCRIPTS if name.startswith(script)][:1]
-    return tuple(dict.fromkeys(found))
+            scripts += [script for script, _ in _SCRIPTS if name.startswith(script)][:1]
+    return tuple(dict.fromkeys(scripts))
 
 
 @lru_cache(maxsize=4_096)
 def name_language(name: str, given: str = "") -> str:
-    """The tag to mark *name* with (its ``lang``): *given* where that language is written in its script.
+    """Return the ``lang`` tag for *name*, preferring *given* if that language uses the name's script.
 
-    A name in Latin letters under ``ja`` is marked ``ja-Latn``, one in kanji under ``en`` is Japanese:
-    typefaces and voices go by this. Kanji alone are taken for Japanese, unless *given* knows better.
+    A Latin-script name given as ``ja`` is tagged ``ja-Latn``, and a kanji name given as ``en`` is tagged
+    ``ja``. Fonts and screen readers depend on the tag. A kanji-only name is assumed to be Japanese unless
+    *given* is Chinese or Korean.
     """
     scripts, primary = _scripts(name), given.partition("-")[0]
-    own = [script for script in scripts if script != "LATIN"]
-    if not own:
-        native = {"ja", "zh", "ko", *(one for many in _OF_SCRIPT.values() for one in many)}
-        return f"{primary}-Latn" if scripts and primary in native else given or SOURCE
-    if given and any(primary in _OF_SCRIPT[script] for script in own):
+    non_latin = [script for script in scripts if script != "LATIN"]
+    if not non_latin:
+        non_latin_languages = {
+            "ja",
+            "zh",
+            "ko",
+            *(language for languages in _OF_SCRIPT.values() for language in languages),
+        }
+        return f"{primary}-Latn" if scripts and primary in non_latin_languages else given or SOURCE
+    if given and any(primary in _OF_SCRIPT[script] for script in non_latin):
         return given
-    return next(tag for script, tag in _SCRIPTS if script in own)
+    return next(tag for script, tag in _SCRIPTS if script in non_latin)
 
 
 def runs_to_left(tag: str) -> bool:
-    """Whether a language is written from right to left."""
+    """Return whether a language is written from right to left."""
     return tag.partition("-")[0] in {"ar", "fa", "ur", "he", "yi"} and not tag.endswith("-Latn")
 
 
 def in_order(names: Mapping[str, str], language: str) -> Sequence[tuple[str, str]]:
-    """(tag, name) of every different name: that of *language* first, else the Latin one, then the others."""
+    """Return (tag, name) for each distinct name: the one in *language*, the Latin one, then the rest."""
     primary = language.partition("-")[0]
     keys: Iterable[str] = dict.fromkeys([language, primary, SOURCE, *names])
-    found: dict[str, str] = {}
+    language_by_name: dict[str, str] = {}
     for key in keys:
         name = names.get(key)
-        if name and name not in found:
-            found[name] = key
-    return [(name_language(name, key), name) for name, key in found.items()]
+        if name and name not in language_by_name:
+            language_by_name[name] = key
+    return [(name_language(name, key), name) for name, key in language_by_name.items()]
 
 
 def listed(names: Sequence[str], language: str) -> str:
-    """Names in a row as the language lists them: ``A Inc., B K.K. and C``, ``甲社、乙社、丙社``.
+    """Join names as a list in *language*: ``A Inc., B K.K. and C``, ``甲社、乙社、丙社``.
 
-    By semicolons where a name has a comma itself: ``A Co., Ltd.; B K.K. and C``.
+    Semicolons are used if any name contains a comma: ``A Co., Ltd.; B K.K. and C``.
     """
-    places = [f"\0{number}\0" for number in range(len(names))]
-    row = str(format_list(places, locale=locale_of(language)))
+    placeholders = [f"\0{number}\0" for number in range(len(names))]
+    joined = str(format_list(placeholders, locale=locale_of(language)))
     if any("," in name for name in names):
-        row = row.replace(", ", "; ")
-    for place, name in zip(places, names, strict=True):
-        row = row.replace(place, name)
-    return row
+        joined = joined.replace(", ", "; ")
+    for placeholder, name in zip(placeholders, names, strict=True):
+        joined = joined.replace(placeholder, name)
+    return joined
 
 
 @dataclass(frozen=True)
 class Row(LazyMessage):
-    """Names in a row as a part of a sentence."""
+    """A list of names that is joined in the language of the enclosing message."""
 
     names: tuple[LazyMessage, ...] = ()
 
