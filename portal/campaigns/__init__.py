@@ -1,1 +1,1 @@
-"""Campaigns: one dispute with one addressee, who takes part, and how far it is."""
+"""Campaigns: a dispute with one addressee, its participants and its escalation stage."""

@@ -1,4 +1,4 @@
-"""Campaign forms."""
+"""Forms for editing campaigns, inviting members and answering invitations."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ ORDER_WORDS: dict[str, Any] = {
     "category": _l("By category"),
     "associations_first": _l("Associations first, then by reading"),
 }
-"""Labels of `portal.members.names.OrderRule`."""
+"""Labels for `portal.members.names.OrderRule`."""
 
 
 class CampaignForm(Form):
-    """A campaign's title, what it is about, and whom it addresses."""
+    """A campaign's title, summary, addressee and signatory order."""
 
     title_en = StringField(_l("Title in English"), validators=[Optional(), Length(max=200)])
     title_ja = StringField(_l("Title in Japanese"), validators=[Optional(), Length(max=200)])
@@ -47,7 +47,7 @@ class CampaignForm(Form):
     order_rule = SelectField(_l("Order in which the members are named"), choices=list(ORDER_WORDS.items()))
 
     def values(self) -> dict[str, Any]:
-        """What the use cases take."""
+        """Return the keyword arguments for `create_campaign` and `update_campaign`."""
 
         def both(name: str) -> dict[str, str]:
             texts = {code: (self[f"{name}_{code}"].data or "").strip() for code in ("en", "ja")}
@@ -69,7 +69,7 @@ class CampaignForm(Form):
 
 
 class InviteForm(Form):
-    """Which members of the registry are asked."""
+    """Selection of the members to invite to a campaign."""
 
     members = SelectMultipleField(
         _l("Members"),
@@ -80,13 +80,13 @@ class InviteForm(Form):
 
 
 class AskForm(Form):
-    """In which campaign members that are chosen already are asked to take part."""
+    """Selection of the campaign to invite already selected members to."""
 
     campaign = SelectField(_l("Campaign"), validators=[DataRequired()])
 
 
 class AnswerForm(Form):
-    """A member's yes or no."""
+    """A member's response to an invitation."""
 
     reason = TextAreaField(
         _l("Reason, if you do not take part (optional)"), validators=[Optional(), Length(max=2000)]
@@ -94,13 +94,13 @@ class AnswerForm(Form):
 
 
 class LeaveForm(Form):
-    """What a member says when it leaves; sent to the room above, which knows the open votes."""
+    """A member's reason for leaving. Posted to `portal.signoffs`, which checks for open votes."""
 
     reason = TextAreaField(_l("Reason (optional)"), validators=[Optional(), Length(max=2000)])
 
 
 class StageForm(Form):
-    """The next stage."""
+    """The campaign's next stage and the reason for moving to it."""
 
     stage = SelectField(_l("Next stage"))
     reason = TextAreaField(_l("What moved it"), validators=[Optional(), Length(max=2000)])

@@ -1,4 +1,4 @@
-"""When two entries of one member become one: its part in campaigns goes over."""
+"""Transfer campaign participation when duplicate members are merged."""
 
 from __future__ import annotations
 
@@ -20,19 +20,26 @@ _HERE = frozenset({ParticipationState.invited, ParticipationState.joined})
 
 
 def named(title: Mapping[str, str]) -> str:
-    """A title in a sentence that is kept or said in any language: as it was first written."""
+    """Return a title for use in a message of any language, preferring the Japanese one."""
     return str(text_in(title, "ja"))
 
 
 def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
-    """What becomes of the entry's part in campaigns. Of two contrary answers nobody here chooses one."""
+    """Plan what happens to the duplicate's participation in each campaign.
+
+    The merge is blocked if the duplicate has joined a campaign that the retained member declined or left.
+    """
     refusals: list[LazyMessage] = []
     moves: list[LazyMessage] = []
     stays: list[LazyMessage] = []
-    for one in _parts(session, twin_id):
-        title = named(session.get_one(Campaign, one.campaign_id).title)
-        own = session.get(Participation, (one.campaign_id, kept_id))
-        if one.state is ParticipationState.joined and own is not None and own.state in _ANSWERED_NO:
+    for duplicate in _parts(session, twin_id):
+        title = named(session.get_one(Campaign, duplicate.campaign_id).title)
+        retained = session.get(Participation, (duplicate.campaign_id, kept_id))
+        if (
+            duplicate.state is ParticipationState.joined
+            and retained is not None
+            and retained.state in _ANSWERED_NO
+        ):
             refusals.append(
                 msg(
                     "In the campaign “%(title)s” one entry takes part and the other said no. "
@@ -40,7 +47,7 @@ def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
                     title=title,
                 )
             )
-        elif one.state not in _HERE:
+        elif duplicate.state not in _HERE:
             stays.append(msg("Its answer in the campaign “%(title)s”", title=title))
         else:
             moves.append(msg("Its part in the campaign “%(title)s”", title=title))
@@ -48,53 +55,58 @@ def moving(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
 
 
 def hold_all(session: Session, *, member_ids: tuple[str, ...]) -> None:
-    """Lock every campaign of these members, in one order: no roll is drawn up while they are merged."""
+    """Lock these members' campaigns, in id order, so that no round opens during the merge."""
     query = sa.select(Participation.campaign_id).where(Participation.member_id.in_(member_ids)).distinct()
     for campaign_id in sorted(session.scalars(query)):
         db.lock(session, Campaign, campaign_id)
 
 
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Let the entry that stays take part where the other did; for `portal.dashboard.member_merge`, after its checks."""
-    for one in _parts(session, twin_id):
-        own = session.get(Participation, (one.campaign_id, kept_id))
-        if one.state in _HERE:
-            _take_part(session, act, one, own, kept_id)
-        if one.state is ParticipationState.joined:
-            one.state = transition(
-                PARTICIPATION, one.state, ParticipationState.left, msg("The participation")
+    """Transfer the duplicate's invitations and participation to the retained member.
+
+    Called by `portal.dashboard.member_merge` after its checks.
+    """
+    for duplicate in _parts(session, twin_id):
+        retained = session.get(Participation, (duplicate.campaign_id, kept_id))
+        if duplicate.state in _HERE:
+            _take_part(session, act, duplicate, retained, kept_id)
+        if duplicate.state is ParticipationState.joined:
+            duplicate.state = transition(
+                PARTICIPATION, duplicate.state, ParticipationState.left, msg("The participation")
             )
-            one.answered_at = act.at
-        elif one.state is ParticipationState.invited:
-            session.delete(one)
+            duplicate.answered_at = act.at
+        elif duplicate.state is ParticipationState.invited:
+            session.delete(duplicate)
     session.flush()
 
 
 def _take_part(
-    session: Session, act: Actor, one: Participation, own: Participation | None, kept_id: str
+    session: Session, act: Actor, duplicate: Participation, retained: Participation | None, kept_id: str
 ) -> None:
-    if own is None:
+    if retained is None:
         session.add(
             Participation(
-                campaign_id=one.campaign_id,
+                campaign_id=duplicate.campaign_id,
                 member_id=kept_id,
-                state=one.state,
-                invited_at=one.invited_at,
-                answered_at=one.answered_at,
-                reason=one.reason,
+                state=duplicate.state,
+                invited_at=duplicate.invited_at,
+                answered_at=duplicate.answered_at,
+                reason=duplicate.reason,
             )
         )
-    elif own.state is ParticipationState.invited and one.state is ParticipationState.joined:
-        own.state = transition(PARTICIPATION, own.state, ParticipationState.joined, msg("The participation"))
-        own.answered_at = one.answered_at
+    elif retained.state is ParticipationState.invited and duplicate.state is ParticipationState.joined:
+        retained.state = transition(
+            PARTICIPATION, retained.state, ParticipationState.joined, msg("The participation")
+        )
+        retained.answered_at = duplicate.answered_at
     else:
         return
     log.append(
         session,
         act,
         "campaigns:participation:moved",
-        one.campaign_id,
-        {"member": kept_id, "twin": one.member_id},
+        duplicate.campaign_id,
+        {"member": kept_id, "twin": duplicate.member_id},
     )
 
 

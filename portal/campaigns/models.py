@@ -1,4 +1,4 @@
-"""A campaign and its participants. Private to this room."""
+"""Database models for campaigns and their participants. Private to this package."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from portal.db import Base, Id, Instant, Json, append_only, choice
 
 
 class Stage(StrEnum):
-    """How far a dispute has gone (DESIGN §2)."""
+    """The escalation stage of a dispute."""
 
     outreach = "outreach"
     letter = "letter"
@@ -32,7 +32,7 @@ STAGES: Final = {
 
 
 class ParticipationState(StrEnum):
-    """Whether a member takes part."""
+    """The state of a member's participation in a campaign."""
 
     invited = "invited"
     joined = "joined"
@@ -43,14 +43,14 @@ class ParticipationState(StrEnum):
 PARTICIPATION: Final = {
     ParticipationState.invited: frozenset({ParticipationState.joined, ParticipationState.declined}),
     ParticipationState.joined: frozenset({ParticipationState.left}),
-    # A company that said no may think again while it is still invited.
+    # A member that declined may still join later.
     ParticipationState.declined: frozenset({ParticipationState.joined}),
     ParticipationState.left: frozenset[ParticipationState](),
 }
 
 
 class Campaign(Base):
-    """One dispute with one addressee."""
+    """A dispute with one addressee."""
 
     __tablename__ = "campaign"
 
@@ -72,7 +72,7 @@ class Campaign(Base):
 
 
 class Participation(Base):
-    """A member in a campaign."""
+    """A member's participation in a campaign."""
 
     __tablename__ = "participation"
 
@@ -87,7 +87,7 @@ class Participation(Base):
 
 
 class StageMove(Base):
-    """What took a campaign to a stage. A stage that was left does not come back, so there is one for each."""
+    """A campaign's move to a stage. Stages are never revisited, so each has at most one row."""
 
     __tablename__ = "stage_move"
 

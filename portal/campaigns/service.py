@@ -1,4 +1,4 @@
-"""What can happen to a campaign: set up, invite, join, decline, leave, move on."""
+"""Create and query campaigns, manage their participants and advance their stage."""
 
 from __future__ import annotations
 
@@ -73,7 +73,10 @@ STAGE_WORDS: dict[Stage, LazyMessage] = {
 
 @dataclass(frozen=True)
 class CampaignView:
-    """A campaign: texts by language; ``addressee`` as in the record, with ``language`` and ``email``."""
+    """A campaign, with texts keyed by language.
+
+    ``addressee`` has the same fields as in a letter's record, plus ``language`` and ``email``.
+    """
 
     id: str
     title: Text
@@ -86,7 +89,7 @@ class CampaignView:
 
 @dataclass(frozen=True)
 class Participant:
-    """A member in a campaign. Times are UTC."""
+    """A member's participation in a campaign. Times are UTC."""
 
     member_id: str
     state: ParticipationState
@@ -97,14 +100,14 @@ class Participant:
 
 @dataclass(frozen=True)
 class Rung:
-    """A stage, when (UTC) the campaign reached it, and what moved it there."""
+    """A stage, with when (UTC) and why the campaign reached it. ``at`` is None if it has not."""
 
     stage: Stage
     at: datetime | None = None
     reason: str = ""
 
 
-# --- set up ---------------------------------------------------------------------------------------
+# --- Campaigns ---
 
 
 def create(
@@ -116,7 +119,7 @@ def create(
     summary: Text,
     order_rule: str = "gojuon",
 ) -> CampaignView:
-    """Open a campaign, at the stage of quiet outreach. Raises `ValidationError`."""
+    """Create a campaign in the outreach stage. Raises `ValidationError`."""
     require_permission(act, Permission.campaign_create)
     _check(title, addressee, order_rule)
     row = Campaign(
@@ -146,7 +149,7 @@ def edit(
     summary: Text,
     order_rule: str,
 ) -> CampaignView:
-    """Change title, addressee, summary or order rule. Raises `ValidationError`, `NotFound`."""
+    """Update the title, addressee, summary and order rule. Raises `ValidationError` or `NotFound`."""
     require_permission(act, Permission.campaign_edit)
     _check(title, addressee, order_rule)
     row = db.lock(session, Campaign, campaign_id)
@@ -159,9 +162,9 @@ def edit(
 def move_stage(
     session: Session, act: Actor, *, campaign_id: str, stage: Stage, reason: str = ""
 ) -> CampaignView:
-    """Take the dispute one stage further; *reason* says what moved it.
+    """Move the campaign to *stage* and record the *reason*.
 
-    Raises `Conflict` for a step the ladder does not have.
+    Raises `Conflict` if the transition is not allowed.
     """
     require_permission(act, Permission.stage_move)
     row = db.lock(session, Campaign, campaign_id)
@@ -174,28 +177,28 @@ def move_stage(
 
 
 def ladder(session: Session, act: Actor, *, campaign_id: str) -> tuple[Rung, ...]:
-    """All stages in their order, with when and why the campaign reached them; for staff."""
+    """Return all stages in order, with when and why the campaign reached each. Staff only."""
     require_permission(act, Permission.board_read)
     campaign = get(session, act, campaign_id)
     moves = session.scalars(sa.select(StageMove).where(StageMove.campaign_id == campaign_id))
-    reached = {one.stage: Rung(one.stage, one.at, one.reason) for one in moves}
+    reached = {move.stage: Rung(move.stage, move.at, move.reason) for move in moves}
     reached[Stage.outreach] = Rung(Stage.outreach, campaign.created_at)
     return tuple(reached.get(stage, Rung(stage)) for stage in Stage)
 
 
-# --- who takes part -------------------------------------------------------------------------------
+# --- Participation ---
 
 
 def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str]) -> int:
-    """Ask members to take part; those already asked are left as they are. How many were newly asked."""
+    """Invite members, skipping those already invited, and return the number of new invitations."""
     require_permission(act, Permission.campaign_invite)
     campaign = db.lock(session, Campaign, campaign_id)
-    known = set(
+    invited_ids = set(
         session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
     )
-    new = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in known]
-    found = {one.member_id for one in members.roll_members(session, new)}
-    if missing := [one for one in new if one not in found]:
+    new = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in invited_ids]
+    existing_ids = {member.member_id for member in members.roll_members(session, new)}
+    if missing := [member_id for member_id in new if member_id not in existing_ids]:
         raise ValidationError(
             [FieldError("", msg("There is no such member in the registry."))] * len(missing)
         )
@@ -231,7 +234,7 @@ def invite_members(session: Session, act: Actor, *, campaign_id: str, member_ids
 def answer(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, join: bool, reason: str = ""
 ) -> Participant:
-    """The member takes part, or does not. Raises `NotFound` where it was not asked."""
+    """Join or decline the campaign for a member. Raises `NotFound` if it was not invited."""
     require_permission(act, Permission.campaign_answer, member_id=member_id)
     row = db.lock(session, Participation, (campaign_id, member_id))
     new = ParticipationState.joined if join else ParticipationState.declined
@@ -250,10 +253,10 @@ def answer(
 
 
 def leave(session: Session, act: Actor, *, campaign_id: str, member_id: str, reason: str = "") -> Participant:
-    """The member leaves the campaign.
+    """Record that a member has left the campaign.
 
-    Whether it is on an open roll is asked above this room (a sign-off act then says so, DESIGN §4);
-    there the use case `portal.signoffs.service.leave_campaign` is the way in.
+    This does not check for votes that prevent leaving. Call `portal.signoffs.service.leave_campaign`, which
+    does.
     """
     require_permission(act, Permission.campaign_leave, member_id=member_id)
     row = db.lock(session, Participation, (campaign_id, member_id))
@@ -265,11 +268,11 @@ def leave(session: Session, act: Actor, *, campaign_id: str, member_id: str, rea
     return _participant(row)
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def get(session: Session, act: Actor, campaign_id: str) -> CampaignView:
-    """A campaign, for staff and for members asked to take part; `NotFound` for everybody else."""
+    """Return a campaign. Raises `NotFound` unless the actor is staff or an invited member."""
     require_permission(act, Permission.campaign_read)
     row = db.row(session, Campaign, campaign_id)
     if row is None:
@@ -282,7 +285,7 @@ def get(session: Session, act: Actor, campaign_id: str) -> CampaignView:
 
 
 def list_for(session: Session, act: Actor) -> tuple[CampaignView, ...]:
-    """The campaigns the act's seat may see, the newest first."""
+    """Return the campaigns visible to the actor, newest first."""
     require_permission(act, Permission.campaign_read)
     return tuple(_view(row) for row in session.scalars(_visible(act)))
 
@@ -298,9 +301,9 @@ def _visible(act: Actor) -> sa.Select[Campaign]:
 
 
 def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[tuple[CampaignView, str], ...]:
-    """The campaigns the act's seat may see whose title or addressee has *words*, newest first.
+    """Return the visible campaigns whose title or addressee contains *words*, newest first.
 
-    Each with what is kept to find it by. No words: all of them.
+    Each is paired with its search key. An empty query matches every campaign.
     """
     require_permission(act, Permission.campaign_read)
     query = _visible(act).where(db.holds(Campaign.search_key, words))
@@ -308,7 +311,7 @@ def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[t
 
 
 def joined_campaigns(session: Session, member_id: str) -> frozenset[str]:
-    """The ids of the campaigns that a member takes part in now."""
+    """Return the ids of the campaigns that a member currently takes part in."""
     query = sa.select(Participation.campaign_id).where(
         Participation.member_id == member_id, Participation.state == ParticipationState.joined
     )
@@ -317,7 +320,10 @@ def joined_campaigns(session: Session, member_id: str) -> frozenset[str]:
 
 @db.cached_query
 def participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
-    """Everybody asked, in the order asked. Access is the caller's: members may not see each other."""
+    """Return all invited members, in order of invitation.
+
+    The caller must check access: members may not see each other.
+    """
     return tuple(_participant(row) for row in _participants(session, campaign_id))
 
 
@@ -331,18 +337,18 @@ _participants: Final = db.prepared(_asked)
 
 @db.cached_query
 def some_participants(session: Session, campaign_id: str, first: int, most: int) -> tuple[Participant, ...]:
-    """At *most* so many of `participants`, from the place *first* (from 0) on."""
+    """Return up to *most* of `list_participants`, starting at the zero-based offset *first*."""
     return tuple(_participant(row) for row in session.scalars(_asked(campaign_id).offset(first).limit(most)))
 
 
 @db.cached_query
 def count_participants(session: Session, campaign_id: str) -> int:
-    """How many members were asked. Access is the caller's."""
+    """Return the number of invited members. The caller must check access."""
     return session.scalar(sa.select(sa.func.count()).where(Participation.campaign_id == campaign_id)) or 0
 
 
 def joined_among(session: Session, campaign_id: str, member_ids: Iterable[str]) -> frozenset[str]:
-    """Which of these members take part now. Access is the caller's."""
+    """Return those of *member_ids* that currently take part. The caller must check access."""
     rows = _among(session, campaign_id, tuple(member_ids))
     return frozenset(row.member_id for row in rows if row.state is ParticipationState.joined)
 
@@ -353,7 +359,7 @@ def _among(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Select[Participa
 
 
 def participation(session: Session, campaign_id: str, member_id: str) -> Participant:
-    """One member's participation; `NotFound` if it was not asked."""
+    """Return a member's participation. Raises `NotFound` if it was not invited."""
     row = db.row(session, Participation, campaign_id, member_id)
     if row is None:
         raise NotFound
@@ -361,7 +367,7 @@ def participation(session: Session, campaign_id: str, member_id: str) -> Partici
 
 
 def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
-    """Stop unless the member takes part. Raises `NotFound` (not asked) or `Conflict` (asked only)."""
+    """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
     if participation(session, campaign_id, member_id).state is not ParticipationState.joined:
         raise Conflict(
             msg("Your company has not joined this campaign. Join it first, on the campaign’s page.")
@@ -369,13 +375,13 @@ def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
 
 
 def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:
-    """Whether the member takes part now; False for one not asked, and where there is no member."""
+    """Return True if the member currently takes part. *member_id* may be None."""
     row = db.row(session, Participation, campaign_id, member_id) if member_id else None
     return row is not None and row.state is ParticipationState.joined
 
 
 def counts(session: Session, campaign_ids: Iterable[str]) -> dict[str, Counter[str]]:
-    """By campaign, how many members are in which state."""
+    """Return the number of members in each participation state, by campaign id."""
     result: dict[str, Counter[str]] = {campaign_id: Counter() for campaign_id in campaign_ids}
     rows = session.execute(
         sa.select(Participation.campaign_id, Participation.state, sa.func.count())
@@ -387,7 +393,7 @@ def counts(session: Session, campaign_ids: Iterable[str]) -> dict[str, Counter[s
     return result
 
 
-# --- inside ---------------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def _check(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
@@ -421,10 +427,10 @@ def _participant(row: Participation) -> Participant:
 
 
 def may_answer(act: Actor) -> bool:
-    """Whether the seat may say yes or no for its member."""
+    """Return True if the actor's role allows joining or declining for its member."""
     return bool(act.roles & {Role.manager, Role.signatory})
 
 
 def lock_campaign(session: Session, campaign_id: str) -> None:
-    """Lock the campaign until the transaction ends, so that what is numbered within it is numbered once."""
+    """Lock the campaign until the transaction ends, to serialize numbering within it."""
     db.lock(session, Campaign, campaign_id)

@@ -1,4 +1,4 @@
-"""Pages of a campaign: list, set-up, participants, joining. The board over all rooms is the desk's."""
+"""Pages for listing, editing and joining campaigns. The progress board is in `portal.dashboard`."""
 
 from __future__ import annotations
 
@@ -41,10 +41,10 @@ _PAGE = 50
 
 @bp.app_template_global()
 def campaign_title(campaign_id: str) -> Mapping[str, str]:
-    """For the head of every page of a campaign: what it is called."""
+    """Return the campaign's title by language, for page headers."""
     try:
         return db.read(service.get, current_actor(), campaign_id).title
-    except NotFound:  # somebody may read a letter, and not the campaign any more
+    except NotFound:  # A user may still have access to a letter but not to its campaign.
         return {}
 
 
@@ -58,16 +58,16 @@ PARTICIPATION_WORDS: dict[ParticipationState, tuple[LazyMessage, str]] = {
 
 @route(bp, "/campaigns", Permission.campaign_read)
 def index() -> ResponseReturnValue:
-    """All campaigns the seat may see."""
+    """List the campaigns visible to the user."""
     act = current_actor()
     campaigns = db.read(service.list_for, act)
-    counts = db.read(lambda s, _a: service.counts(s, [one.id for one in campaigns]), act)
+    counts = db.read(lambda s, _a: service.counts(s, [campaign.id for campaign in campaigns]), act)
     return render_template("campaigns/index.html", campaigns=campaigns, counts=counts, stages=STAGE_WORDS)
 
 
 @route(bp, "/campaigns/new", Permission.campaign_create, methods=("GET", "POST"))
 def new() -> ResponseReturnValue:
-    """Set up a campaign."""
+    """Create a campaign."""
     form = CampaignForm()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -88,7 +88,7 @@ def new() -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/edit", Permission.campaign_edit, methods=("GET", "POST"))
 def edit(campaign_id: str) -> ResponseReturnValue:
-    """Change title, addressee, order."""
+    """Edit a campaign's title, summary, addressee and signatory order."""
     campaign = db.read(service.get, current_actor(), campaign_id)
     form = CampaignForm(data=_as_form(campaign))
     problems: tuple[FieldError, ...] = ()
@@ -107,10 +107,10 @@ def edit(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>", Permission.campaign_read)
 def show(campaign_id: str) -> ResponseReturnValue:
-    """A campaign: addressee, stage; for staff the participants, for a member its own part."""
+    """Show a campaign: all participants to staff, and only its own participation to a member."""
     act = current_actor()
     campaign = db.read(service.get, act, campaign_id)
-    own = db.read(
+    own_participation = db.read(
         lambda s, a: service.participation(s, campaign_id, a.member_id) if a.member_id else None, act
     )
     count = db.read(lambda s, _a: service.count_participants(s, campaign_id), act) if act.is_staff else 0
@@ -118,15 +118,17 @@ def show(campaign_id: str) -> ResponseReturnValue:
     visible = (
         db.read(lambda s, _a: service.some_participants(s, campaign_id, first, _PAGE), act) if count else ()
     )
-    registry = db.read(lambda s, _a: members.roll_members(s, [one.member_id for one in visible]), act)
+    registry = db.read(
+        lambda s, _a: members.roll_members(s, [participant.member_id for participant in visible]), act
+    )
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
         participants=visible,
         page=page,
         pages=pages,
-        names={one.member_id: one.names for one in registry},
-        own=own,
+        names={member.member_id: member.names for member in registry},
+        own=own_participation,
         may_answer=service.may_answer(act),
         form=AnswerForm(),
         leave_form=LeaveForm(),
@@ -138,26 +140,28 @@ def show(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/stages", Permission.board_read)
 def ladder(campaign_id: str) -> ResponseReturnValue:
-    """The stages, and what moved the campaign to each."""
+    """Show the campaign's stage history."""
     return _ladder_page(campaign_id, StageForm())
 
 
 def _ladder_page(campaign_id: str, form: StageForm) -> str:
     act = current_actor()
     campaign = db.read(service.get, act, campaign_id)
-    after = [one for one in Stage if one in STAGES[campaign.stage]]
-    form.stage.choices = [(one.value, STAGE_WORDS[one].render(act.language)) for one in after]
-    rungs = db.read(service.ladder, act, campaign_id=campaign_id)
+    next_stages = [candidate for candidate in Stage if candidate in STAGES[campaign.stage]]
+    form.stage.choices = [
+        (candidate.value, STAGE_WORDS[candidate].render(act.language)) for candidate in next_stages
+    ]
+    history = db.read(service.ladder, act, campaign_id=campaign_id)
     return render_template(
-        "campaigns/ladder.html", campaign=campaign, rungs=rungs, form=form, stages=STAGE_WORDS
+        "campaigns/ladder.html", campaign=campaign, rungs=history, form=form, stages=STAGE_WORDS
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/stage", Permission.stage_move, methods=("POST",))
 def stage(campaign_id: str) -> ResponseReturnValue:
-    """Move the campaign on."""
+    """Move the campaign to a later stage."""
     form = StageForm()
-    form.stage.choices = [one.value for one in Stage]
+    form.stage.choices = [candidate.value for candidate in Stage]
     if not form.validate_on_submit():
         return _ladder_page(campaign_id, form), 422
     chosen, reason = Stage(form.stage.data), form.reason.data or ""
@@ -167,17 +171,24 @@ def stage(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/invite", Permission.campaign_invite, methods=("GET", "POST"))
 def invite(campaign_id: str) -> ResponseReturnValue:
-    """Ask members of the registry to take part."""
+    """Invite members to this campaign."""
     act = current_actor()
     campaign = db.read(service.get, act, campaign_id)
-    asked = {one.member_id for one in db.read(lambda s, _a: service.participants(s, campaign_id), act)}
+    invited_ids = {
+        participant.member_id
+        for participant in db.read(lambda s, _a: service.participants(s, campaign_id), act)
+    }
     candidates = [
-        one for one in db.read(lambda s, _a: members.list_members(s, act), act) if one.id not in asked
+        member
+        for member in db.read(lambda s, _a: members.list_members(s, act), act)
+        if member.id not in invited_ids
     ]
     form = InviteForm()
-    form.members.choices = [(one.id, " · ".join(dict.fromkeys(one.names.values()))) for one in candidates]
+    form.members.choices = [
+        (member.id, " · ".join(dict.fromkeys(member.names.values()))) for member in candidates
+    ]
     if request.method == "GET":
-        form.members.data = [one.id for one in candidates]
+        form.members.data = [member.id for member in candidates]
     if form.validate_on_submit():
         number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
         return flash_and_redirect(
@@ -189,27 +200,29 @@ def invite(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/ask", Permission.campaign_invite, methods=("GET", "POST"))
 def ask() -> ResponseReturnValue:
-    """Ask members that were chosen in the registry to take part in a campaign that is chosen here."""
+    """Invite the members selected in the registry to a campaign chosen on this page."""
     act = current_actor()
     ids = request.values.getlist("member")[:_MOST_ASKED]
     chosen = db.read(lambda s, _a: members.members(s, ids), act)
     form = AskForm()
-    form.campaign.choices = [(one.id, in_language(one.title)) for one in db.read(service.list_for, act)]
+    form.campaign.choices = [
+        (campaign.id, in_language(campaign.title)) for campaign in db.read(service.list_for, act)
+    ]
     if chosen and form.validate_on_submit():
-        here = form.campaign.data
-        number = db.run(service.invite_members, act, campaign_id=here, member_ids=list(chosen))
+        campaign_id = form.campaign.data
+        number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=list(chosen))
         sentence = msg_plural(
             "%(n)s member is asked to take part.", "%(n)s members are asked to take part.", number
         )
-        return flash_and_redirect(sentence, "campaigns.show", campaign_id=here)
-    names = [one.names for one in member_names.ordered(chosen.values(), member_names.OrderRule.gojuon)]
+        return flash_and_redirect(sentence, "campaigns.show", campaign_id=campaign_id)
+    names = [member.names for member in member_names.ordered(chosen.values(), member_names.OrderRule.gojuon)]
     page = render_template("campaigns/ask.html", form=form, chosen=chosen, names=names)
     return page, _status(form, ())
 
 
 @route(bp, "/campaigns/<campaign_id>/answer", Permission.campaign_answer, methods=("POST",))
 def answer(campaign_id: str) -> ResponseReturnValue:
-    """The acting member joins or declines."""
+    """Join or decline the campaign for the user's member."""
     form, act = AnswerForm(), current_actor()
     join = request.form.get("answer") == "join"
     if not form.validate():
