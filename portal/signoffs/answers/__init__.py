@@ -1,1 +1,1 @@
-"""A member's sign-off."""
+"""Prepare, submit and withdraw a member's sign-off."""

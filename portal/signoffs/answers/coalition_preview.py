@@ -1,4 +1,4 @@
-"""On whose behalf the letter would be written if it went out now, as far as the reader may know that."""
+"""Preview the letter's coalition paragraph, limited to what the reader may see."""
 
 from __future__ import annotations
 
@@ -19,44 +19,47 @@ from portal.signoffs.rounds.coalition import Backer, Work, computed, fields, in_
 def as_it_stands(
     session: Session, act: Actor, *, view: RoundView, languages: Iterable[str]
 ) -> Mapping[str, str]:
-    """The computed paragraph by language; empty where the letter has none. Access is the caller's.
+    """Return the coalition paragraph by language, or an empty mapping if the letter has none.
 
-    Staff sees what the addressee would read. A member sees the paragraph as it would be with its own
-    approval; of the others only what the round shows of them, and never their works.
+    Staff see what the addressee would read now. A member sees the paragraph as if it had approved, with only
+    what the round's visibility reveals about other members and never their works. The caller must check
+    access.
     """
-    wanted = view.frame.get("coalition")
-    if wanted is None:
+    config = view.frame.get("coalition")
+    if config is None:
         return {}
     reader = None if act.is_staff else act.member_id
-    lines, stand = _known_to(session, view, reader, act.at)
-    approving = {one.member_id: one for one in tally.signed(view.rule, stand)}
+    lines, signoffs = _known_to(session, view, reader, act.at)
+    approving = {signoff.member_id: signoff for signoff in tally.signed(view.rule, signoffs)}
     total: int | None = len(approving)
     if reader is not None:
         total = None if view.visibility is Visibility.nothing else len(approving.keys() | {reader})
         if view.visibility is not Visibility.names:
-            approving = {member: one for member, one in approving.items() if member == reader}
-            wanted = {**wanted, "categories": False}
+            approving = {member: signoff for member, signoff in approving.items() if member == reader}
+            config = {**config, "categories": False}
     named = [line for member, line in lines.items() if _may_be_named(approving.get(member), member, reader)]
     works = [
-        Work((one["member"],), work["title"], work["titles"])
-        for one in wanted["flagships"]
-        if _may_be_listed(approving.get(one["member"]), one["member"], reader)
-        for work in one["works"]
+        Work((flagship["member"],), work["title"], work["titles"])
+        for flagship in config["flagships"]
+        if _may_be_listed(approving.get(flagship["member"]), flagship["member"], reader)
+        for work in flagship["works"]
     ]
-    words = fields((line.category for line in named), languages)
-    said = computed(wanted, total, [_backer(line) for line in named], works, words)
-    return {language: in_words(said, language) for language in languages}
+    labels = fields((line.category for line in named), languages)
+    coalition = computed(config, total, [_backer(line) for line in named], works, labels)
+    return {language: in_words(coalition, language) for language in languages}
 
 
 def _known_to(
     session: Session, view: RoundView, reader: str | None, at: datetime
 ) -> tuple[Mapping[str, RollLine], Mapping[str, SignoffView]]:
-    """The roll and the standing answers; for a reader who is shown nothing of others, its own alone."""
+    """Return the roll and current sign-offs, or only the reader's own if others are hidden."""
     if reader is None or view.visibility is not Visibility.nothing:
         lines = {line.member_id: line for line in tally.roll(session, view.id)}
         return lines, tally.current_signoffs(session, view.id, at)
-    own = db.row(session, RollEntry, view.id, reader)
-    return {reader: tally.roll_line(own)} if own else {}, tally.standing_of(session, view.id, reader, at)
+    own_entry = db.row(session, RollEntry, view.id, reader)
+    return {reader: tally.roll_line(own_entry)} if own_entry else {}, tally.standing_of(
+        session, view.id, reader, at
+    )
 
 
 def _backer(line: RollLine) -> Backer:
@@ -65,7 +68,7 @@ def _backer(line: RollLine) -> Backer:
 
 def _may_be_named(approval: SignoffView | None, member_id: str, reader: str | None) -> bool:
     if approval is None or approval.consents is None:
-        return member_id == reader  # so it will be if it agrees to be named
+        return member_id == reader  # Assume that the reader will agree to be named.
     if reader is not None and member_id != reader:
         return approval.is_public
     return approval.consents.naming is not Naming.unnamed

@@ -1,4 +1,4 @@
-"""What the sign-off page tells one person besides the text: what is new to it, and who else may sign."""
+"""Context for the sign-off page: changes the user has not seen, and who else can sign."""
 
 from __future__ import annotations
 
@@ -21,9 +21,10 @@ from portal.signoffs.receipts.document import DisplayedDigests
 
 @dataclass(frozen=True)
 class Since:
-    """What is new since the revision ``number``: the one that the company approved last.
+    """The changes since revision ``number``, by language.
 
-    If it never did, the one that the person read last, at ``read_at``. ``changes``: by language.
+    That revision is the last one the member approved or, if there is none, the last one the user read (at
+    ``read_at``).
     """
 
     number: int
@@ -34,7 +35,7 @@ class Since:
 
 @dataclass(frozen=True)
 class Colleagues:
-    """Who of the company may do what this person may not, by name; without the person itself."""
+    """Names of the member's signatories and managers, excluding the current user."""
 
     signatories: tuple[str, ...]
     managers: tuple[str, ...]
@@ -42,7 +43,10 @@ class Colleagues:
 
 @dataclass(frozen=True)
 class Asked:
-    """``places``: whether this person can place an answer now; ``reviews``: one that a colleague prepared."""
+    """User-specific context for the sign-off page.
+
+    ``places``: the user can sign now. ``reviews``: the user can sign an answer prepared by a colleague.
+    """
 
     since: Since | None
     prepared: Prepared | None
@@ -61,42 +65,47 @@ def asked(
     shown: DisplayedDigests,
     signed: str | None,
 ) -> Asked:
-    """What to tell the acting person of *member_id*; *signed* is the revision its company approved last.
+    """Build the sign-off page's context. *signed* is the id of the last revision the member approved.
 
-    An answer that was prepared looking at something else than *shown* is none: nobody is led to sign it.
-    Access is the caller's.
+    A prepared answer whose digests differ from *shown* is ignored, so that nobody is prompted to sign it. The
+    caller must check access.
     """
     prepared = latest(session, view.id, member_id)
     if prepared is not None and not prepared.is_about(shown):
         prepared = None
-    two = two_people(session, act)
+    needs_two_people = two_people(session, act)
     by_another = prepared is not None and prepared.person_id != act.person_id
-    may = act.may(Permission.signoff_place)
+    may_sign = act.may(Permission.signoff_place)
     return Asked(
         since=_since(session, act, view, signed),
         prepared=prepared,
-        two_people=two,
-        places=may and (by_another or not two),
-        reviews=may and by_another,
+        two_people=needs_two_people,
+        places=may_sign and (by_another or not needs_two_people),
+        reviews=may_sign and by_another,
         colleagues=_colleagues(session, act, member_id),
     )
 
 
 def _since(session: Session, act: Actor, view: RoundView, signed: str | None) -> Since | None:
-    known, read_at = signed, None
-    if known is None and (read := drafting.last_read(session, act, letter_id=view.letter_id)) is not None:
-        known, read_at = read
-    if known is None or known == view.revision_id:
+    base_id, read_at = signed, None
+    if base_id is None and (read := drafting.last_read(session, act, letter_id=view.letter_id)) is not None:
+        base_id, read_at = read
+    if base_id is None or base_id == view.revision_id:
         return None
     if not campaigns.has_joined(session, view.campaign_id, act.member_id):
-        return None  # it has left, and reads no other text than that of its vote
-    old, _new, lines = drafting.changes(session, act, old_id=known, new_id=view.revision_id)
-    return Since(old.number, old.id, read_at, {code: redline.folded(some) for code, some in lines.items()})
+        return None  # A member that has left can read only the revision it votes on.
+    old, _new, lines = drafting.changes(session, act, old_id=base_id, new_id=view.revision_id)
+    return Since(
+        old.number,
+        old.id,
+        read_at,
+        {code: redline.folded(language_lines) for code, language_lines in lines.items()},
+    )
 
 
 def _colleagues(session: Session, act: Actor, member_id: str) -> Colleagues:
     def names(role: Role) -> tuple[str, ...]:
         seats = members.live_seats(session, member_id, role)
-        return tuple(one.person_name for one in seats if one.person_id != act.person_id)
+        return tuple(seat.person_name for seat in seats if seat.person_id != act.person_id)
 
     return Colleagues(names(Role.signatory), names(Role.manager))

@@ -1,8 +1,8 @@
-"""An answer is prepared by one person and signed by another: "hand to the signatory".
+"""Let one person prepare an answer for another to sign (the two-person rule).
 
-Anybody of the company who works on the case may prepare; what is prepared commits nobody. Where the
-association wants two people (its setting ``two_people``), an answer is signed as somebody else prepared it,
-about what is on the signatory's screen now, or it is refused.
+Any of the member's users who works on the campaign may prepare an answer, which is not binding. If the
+association's ``two_people`` setting is on, a sign-off is rejected unless someone else prepared exactly that
+answer for the content now displayed.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ from portal.signoffs.seat_check import is_same_person
 
 @dataclass(frozen=True)
 class Prepared:
-    """An answer that waits for its signatory: what it says, by whom it was prepared, about which digests."""
+    """An answer awaiting a signatory: its content, its author and the digests they were shown."""
 
     id: str
     person_id: str
@@ -51,14 +51,14 @@ class Prepared:
     at: datetime
 
     def is_about(self, shown: DisplayedDigests) -> bool:
-        """Whether it was prepared looking at just this."""
+        """Return True if the answer was prepared for exactly these digests."""
         return dict(self.shown) == shown.as_json()
 
 
 def content(
     decision: Decision, given: Consents | None, reason: str, objection: Mapping[str, str] | None
 ) -> dict[str, Any]:
-    """What an answer says, as JSON: two answers are the same if this is."""
+    """Return an answer's content as normalized JSON, so that answers can be compared."""
     return {
         "decision": decision.value,
         "consents": None if given is None else given.as_json(),
@@ -78,9 +78,9 @@ def prepare(
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
 ) -> Prepared:
-    """Keep an answer for the signatory, in place of what was prepared before; it commits nobody.
+    """Store a non-binding answer for a signatory, superseding any earlier one.
 
-    Raises what `acts.sign` raises for an answer that is not whole, not current, or comes too late.
+    An incomplete, stale or late answer raises the same errors as in `submit_signoff`.
     """
     require_permission(act, Permission.answer_prepare, member_id=act.member_id)
     row = db.lock(session, Round, round_id)
@@ -91,13 +91,13 @@ def prepare(
     view = tally.round_view(session, row)
     require_open(view, act)
     require_current(view, submission_now(session, view.campaign_id, line.member_id), shown)
-    given, objection = contents_of(session, view, decision, consents, reason, reservation)
+    parsed_consents, objection = contents_of(session, view, decision, consents, reason, reservation)
     new = PreparedAnswer(
         id=new_id(),
         round_id=round_id,
         member_id=line.member_id,
         person_id=act.person_id,
-        content=content(decision, given, reason, objection),
+        content=content(decision, parsed_consents, reason, objection),
         shown=shown.as_json(),
         at=act.at,
     )
@@ -110,7 +110,7 @@ def prepare(
 
 
 def latest(session: Session, round_id: str, member_id: str) -> Prepared | None:
-    """The answer that was prepared last for a member. Access is the caller's."""
+    """Return the member's most recently prepared answer, if any. The caller must check access."""
     row = db.first(_latest(session, round_id, member_id))
     return None if row is None else _view(session, row)
 
@@ -129,9 +129,9 @@ def _view(session: Session, row: PreparedAnswer) -> Prepared:
 
 
 def two_people(session: Session, act: Actor) -> bool:
-    """Whether the association wants preparer and signatory to be two people."""
-    found = members.find_association(session, act)
-    return found is not None and bool(found.settings.get("two_people"))
+    """Return True if the association requires preparer and signatory to be different people."""
+    association = members.find_association(session, act)
+    return association is not None and bool(association.settings.get("two_people"))
 
 
 def on_what(
@@ -143,15 +143,16 @@ def on_what(
     shown: DisplayedDigests,
     says: Mapping[str, Any],
 ) -> dict[str, Any] | None:
-    """Who prepared the answer that is signed now, for its evidence; None where nobody else did, and need not.
+    """Enforce the two-person rule and return the preparer's details for the sign-off's evidence.
 
-    *says* is its `content`. Raises `Conflict` where two people are wanted and it was not prepared by somebody
-    else, about what is shown, and just so.
+    *says* is the result of `serialize_answer`. Returns None if nobody else prepared this answer and the rule
+    does not apply. If it applies, raises `Conflict` unless someone else prepared the same answer for the same
+    digests.
     """
     last = latest(session, round_id, member_id)
     fits = last is not None and last.is_about(shown) and dict(last.content) == dict(says)
-    own = last is not None and is_same_person(act, last.person_id, last.person_name)
-    if last is not None and fits and not own:
+    is_own = last is not None and is_same_person(act, last.person_id, last.person_name)
+    if last is not None and fits and not is_own:
         person = {"id": last.person_id, "name": last.person_name}
         return {"id": last.id, "person": person, "at": instant(last.at)}
     if Role.system in act.roles or not two_people(session, act):
@@ -163,7 +164,7 @@ def on_what(
                 "then you sign it. Nobody has prepared one yet."
             )
         )
-    if own:
+    if is_own:
         raise Conflict(
             msg(
                 "The association wants two people, and you prepared this answer yourself. "

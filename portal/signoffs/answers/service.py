@@ -1,4 +1,4 @@
-"""Use cases of a member in a round: sign off, withdraw, lift a reservation; and staff's answer to one."""
+"""Submit and withdraw sign-offs, and answer and lift reservations."""
 
 from __future__ import annotations
 
@@ -68,19 +68,20 @@ def sign(
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
 ) -> ReceiptView:
-    """Place the member's sign-off, in place of whatever stood before; the receipt.
+    """Record the member's sign-off, superseding any earlier one, and return the receipt.
 
-    *shown* are the digests of revision, frame, works submission and consent words that were on the screen;
-    *key* is the form's own (the same form sent twice gives the same receipt). *consents* are for an
-    approval, *reservation* (``section_id``, ``text``) for one with a reservation, *reason* for a decline.
+    *shown* holds the digests of the revision, frame, works submission and consent wording that were
+    displayed. *key* is an idempotency key: resubmitting the same form returns the same receipt. *consents*
+    applies to approvals, *reservation* (``section_id``, ``text``) to an approval with a reservation, and
+    *reason* to a decline.
 
-    Raises `NotFound` for a member that is not on the roll, `StaleDataError` where what was shown has moved or the
-    form has placed another answer before, `Conflict` where the round takes no acts any more, `ValidationError` for
-    what is missing in the form.
+    Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
+    or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
+    `ValidationError` if the answer is incomplete.
     """
     about = receipt_document.about(round_id, shown)
     require_permission(act, Permission.signoff_place, member_id=act.member_id, about=about)
-    # An answer depends on no other member's: members sign side by side, and whoever counts waits for all.
+    # Take a shared lock: members can sign concurrently, while a tally waits for all of them.
     row = db.share(session, Round, round_id)
     line = roll_line_of(session, act, row)
     decision = decision_of(decision)
@@ -93,15 +94,16 @@ def sign(
     require_open(view, act)
     submission = submission_now(session, view.campaign_id, line.member_id)
     require_current(view, submission, shown)
-    given, objection = contents_of(session, view, decision, consents, reason, reservation)
-    reason = reason if decision is Decision.decline else ""  # typed before the person thought again
+    parsed_consents, objection = contents_of(session, view, decision, consents, reason, reservation)
+    # Discard a reason left over from a different choice.
+    reason = reason if decision is Decision.decline else ""
     prepared = preparation.on_what(
         session,
         act,
         round_id=round_id,
         member_id=line.member_id,
         shown=shown,
-        says=preparation.content(decision, given, reason, objection),
+        says=preparation.content(decision, parsed_consents, reason, objection),
     )
     return place(
         session,
@@ -109,7 +111,7 @@ def sign(
         view=view,
         line=line,
         decision=decision,
-        given=given,
+        given=parsed_consents,
         reason=reason,
         prepared=prepared,
         objection=objection,
@@ -126,20 +128,20 @@ def _require_same(
     reason: str,
     reservation: Mapping[str, str] | None,
 ) -> None:
-    """Stop where the form was sent before and said something else: that is what stands, not this."""
+    """Raise `StaleDataError` if a resubmitted form differs from the answer it already recorded."""
     objection = None
     if decision is Decision.approve_with_reservation:
         objection = {name: " ".join(text.split()) for name, text in (reservation or {}).items()}
-    given = (
+    parsed_consents = (
         parse_consents(consents or {})
         if placed.consents is not None and placed.decision is decision
         else None
     )
-    now = preparation.content(decision, given, reason, objection)
-    then = preparation.content(
+    resubmitted = preparation.content(decision, parsed_consents, reason, objection)
+    original = preparation.content(
         placed.decision, placed.consents, placed.act["reason"], placed.act["reservation"]
     )
-    if now != then:
+    if resubmitted != original:
         raise StaleDataError(
             msg("This form was sent before with another answer, which was placed. Is it wrong? Answer anew.")
         )
@@ -148,13 +150,14 @@ def _require_same(
 def withdraw(
     session: Session, act: Actor, *, round_id: str, key: str, reason: str = "", shown: str | None = None
 ) -> ReceiptView:
-    """Take back what stands.
+    """Withdraw the member's current answer and return the receipt.
 
-    A carried letter may lose its quorum by it: then it goes back to drafting, and the officers'
-    signatures on it are void. Once the letter has its number it stays as it is: the register says from then
-    on that the company withdrew, and staff is asked for a supplement. *shown* is which of these a page has
-    told (`answering.Withdrawing`); None: no page did. Raises `StaleDataError` where it is another one by now,
-    `Conflict` where nothing stands.
+    If a carried letter loses its quorum as a result, it returns to drafting and its countersignatures are
+    void. A letter that already has a reference number does not change: the register records the withdrawal
+    and staff are asked to issue a supplement.
+
+    *shown* is the `WithdrawalEffect` that the page described, or None if there was no page. Raises
+    `StaleDataError` if the effect has changed since, and `Conflict` if there is nothing to withdraw.
     """
     about = step_up_binding(round_id) if shown is None else step_up_binding(round_id, shown)
     require_permission(act, Permission.signoff_withdraw, member_id=act.member_id, about=about)
@@ -164,21 +167,21 @@ def withdraw(
     if repeated is not None:
         return repeated
     authority = require_live_seat(session, act, Permission.signoff_withdraw)
-    if reason.strip() and (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", wrong)])
+    if reason.strip() and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
+        raise ValidationError([FieldError("reason", error)])
     close_if_over(session, act, row)
     view = tally.round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
         raise Conflict(msg("This vote is over without a result; there is nothing to withdraw from."))
-    stand = tally.answers(session, round_id).get(line.member_id)
-    if stand is None:
+    current = tally.answers(session, round_id).get(line.member_id)
+    if current is None:
         raise Conflict(msg("Your company has no answer in this vote that could be withdrawn."))
     if shown is not None and shown != withdrawing_now(view, act.at):
         raise StaleDataError(WITHDRAWING_MOVED)
     issued = row.frozen_at is not None
     if issued:
-        _require_signed(session, act, row, stand)
-    submission = Submission(stand.submission_id, stand.submission_digest, stand.works)
+        _require_signed(session, act, row, current)
+    submission = Submission(current.submission_id, current.submission_digest, current.works)
     new = place(
         session,
         act,
@@ -204,8 +207,8 @@ def withdraw(
             context={"who": dict(line.names), "reason": reason.strip()},
         )
         return new
-    part = view.countersigning
-    if part is None or part.state == "refused":
+    countersigning = view.countersigning
+    if countersigning is None or countersigning.state == "refused":
         return new
     if not tally.verdict(session, round_id, act.at).reached:
         refuse_countersigning(session, act, row, reason=None, quorum_lost=True)
@@ -213,22 +216,22 @@ def withdraw(
 
 
 def _require_signed(session: Session, act: Actor, row: Round, stand: SignoffView) -> None:
-    """Stop where the company is not behind the letter that has its number, or not any more."""
-    if any(one.member_id == stand.member_id for one in tally.withdrawn_since(session, row.id)):
+    """Raise `Conflict` if the member did not sign the numbered letter or has already withdrawn."""
+    if any(withdrawal.member_id == stand.member_id for withdrawal in tally.withdrawn_since(session, row.id)):
         raise Conflict(msg("Your company has withdrawn from this letter already."))
     if stand not in tally.signed(row.rule, tally.current_signoffs(session, row.id, act.at)):
         raise Conflict(msg("Your company is not behind this letter; there is nothing to withdraw."))
 
 
-# --- reservations ---------------------------------------------------------------------------------
+# --- Reservations ---
 
 
 def answer_reservation(
     session: Session, act: Actor, *, reservation_id: str, answer: str, round_id: str | None = None
 ) -> ReservationView:
-    """Staff's answer to an objection; a later one replaces it until the member lifts the reservation.
+    """Record staff's answer to a reservation. It can be replaced until the reservation is lifted.
 
-    With *round_id*, `NotFound` for a reservation of another round.
+    Raises `NotFound` if *round_id* is given and the reservation belongs to another round.
     """
     require_permission(act, Permission.reservation_answer)
     reservation, signoff = _locked_reservation(session, reservation_id, round_id)
@@ -237,9 +240,9 @@ def answer_reservation(
     view = tally.round_view(session, row)
     if not view.settles:
         raise Conflict(msg("This vote is over; the reservation stands as it is."))
-    wrong = check_text(" ".join(answer.split()), MAX_REASON)
-    if wrong is not None:
-        raise ValidationError([FieldError("answer", wrong)])
+    error = check_text(" ".join(answer.split()), MAX_REASON)
+    if error is not None:
+        raise ValidationError([FieldError("answer", error)])
     reservation.state = transition(
         RESERVATION_MOVES, reservation.state, ReservationState.answered, msg("The reservation")
     )
@@ -265,11 +268,11 @@ def answer_reservation(
 def lift_reservation(
     session: Session, act: Actor, *, reservation_id: str, shown: str, round_id: str | None = None
 ) -> ReservationView:
-    """The member is content: its approval counts without the reservation from now on.
+    """Lift a reservation, so that the member's approval counts unconditionally.
 
-    *shown* is the digest (`ReservationView.digest`) of the objection and the answer that were on the
-    screen. Raises `StaleDataError` where staff has answered (anew) since, `Conflict` where it no longer stands,
-    with *round_id* `NotFound` for a reservation of another round.
+    *shown* is the `ReservationView.digest` that was displayed. Raises `StaleDataError` if staff's answer has
+    changed since, `Conflict` if the reservation is no longer current, and `NotFound` if *round_id* is given
+    and the reservation belongs to another round.
     """
     about = step_up_binding(reservation_id, shown)
     require_permission(act, Permission.reservation_lift, about=about)
@@ -280,8 +283,8 @@ def lift_reservation(
     close_if_over(session, act, row)
     if not tally.round_view(session, row).settles:
         raise Conflict(msg("This vote is over; the reservation stands as it is."))
-    stand = tally.answers(session, signoff.round_id).get(signoff.member_id)
-    if stand is None or stand.id != signoff.id:
+    current = tally.answers(session, signoff.round_id).get(signoff.member_id)
+    if current is None or current.id != signoff.id:
         raise Conflict(msg("Your company has answered anew since; this reservation no longer stands."))
     lifted = transition(RESERVATION_MOVES, reservation.state, ReservationState.lifted, msg("The reservation"))
     if shown != tally.reservation_view(reservation).digest:
@@ -296,23 +299,23 @@ def lift_reservation(
 def _locked_reservation(
     session: Session, reservation_id: str, round_id: str | None
 ) -> tuple[Reservation, Signoff]:
-    """The reservation and its sign-off, under the lock of their round (the row that decides)."""
-    found = session.get(Reservation, reservation_id)
-    if found is None:
+    """Lock the reservation's round and return the reservation and its sign-off."""
+    reservation = session.get(Reservation, reservation_id)
+    if reservation is None:
         raise NotFound
-    signoff = session.get_one(Signoff, found.signoff_id)
+    signoff = session.get_one(Signoff, reservation.signoff_id)
     if round_id is not None and signoff.round_id != round_id:
         raise NotFound
     db.lock(session, Round, signoff.round_id)
-    session.refresh(found)
-    return found, signoff
+    session.refresh(reservation)
+    return reservation, signoff
 
 
-# --- inside ---------------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def placed_by(session: Session, line: RollEntry, key: str) -> ReceiptView | None:
-    """The receipt of the act that this very form placed before, if it did (for this room)."""
+    """Return the receipt already recorded under this idempotency key, if any. Package-internal."""
     if not 8 <= len(key) <= 64:
         raise ValidationError([FieldError("key", msg("Load the page again and send the form once more."))])
     row = db.first(_of_form(session, line.round_id, line.member_id, key))
@@ -321,15 +324,15 @@ def placed_by(session: Session, line: RollEntry, key: str) -> ReceiptView | None
 
 @db.prepared
 def _of_form(round_id: str, member_id: str, key: str) -> sa.Select[Signoff]:
-    """A range in order, not "=": on a new table PostgreSQL would as soon take the index of the sequence."""
-    own = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
-    return own.where(Signoff.key.between(key, key)).order_by(Signoff.key).limit(1)
+    """Select by key with an ordered range: with "=", PostgreSQL may use the wrong index on a new table."""
+    query = sa.select(Signoff).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
+    return query.where(Signoff.key.between(key, key)).order_by(Signoff.key).limit(1)
 
 
 @db.prepared
 def _last_sequence(round_id: str, member_id: str) -> sa.Executable:
-    own = sa.select(Signoff.sequence).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
-    return own.order_by(Signoff.sequence.desc()).limit(1)
+    query = sa.select(Signoff.sequence).where(Signoff.round_id == round_id, Signoff.member_id == member_id)
+    return query.order_by(Signoff.sequence.desc()).limit(1)
 
 
 def place(
@@ -349,9 +352,9 @@ def place(
     recorded: Mapping[str, Any] | None = None,
     after_number: bool = False,
 ) -> ReceiptView:
-    """The act itself (for this room): row, log entry, receipt by mail. The sequence follows from those there.
+    """Insert the member's next sign-off, log it and email the receipt. Package-internal.
 
-    *recorded* is for `recording`, which tells the member in other words.
+    *recorded* is set by `portal.signoffs.offline.service`, which sends its own notification to the member.
     """
     last = db.first(_last_sequence(session, view.id, line.member_id))
     signoff_id, sequence = new_id(), last.sequence + 1 if last else 1
@@ -403,9 +406,9 @@ def place(
     row = Signoff(**columns)
     if objection is not None:
         _reserve(session, act, view, row, objection)
-    # Neither member nor decision, although strangers see only a commitment: staff read this too.
+    # Omit the member and decision. The public sees only a commitment, but staff can read the payload.
     log.append(session, act, receipt_document.LOGGED, row.id, {"round": view.id, "act": row.digest})
-    told = {
+    email_context = {
         "decision": decision.value,
         "digest": row.digest,
         "signoff_id": row.id,
@@ -413,14 +416,14 @@ def place(
         "at": receipt_document.instant(act.at),
         "authority": document["evidence"]["authority"],
     }
-    emails.receipt(session, act, round_=view, signoff_id=row.id, context=told)
+    emails.receipt(session, act, round_=view, signoff_id=row.id, context=email_context)
     return receipt_of(session, row, view)
 
 
 def _reserve(
     session: Session, act: Actor, view: RoundView, row: Signoff, objection: Mapping[str, str]
 ) -> None:
-    """The objection of an approval with a reservation; the case managers are told."""
+    """Store the reservation attached to an approval and notify the case managers."""
     session.add(
         Reservation(
             id=new_id(),
@@ -437,17 +440,17 @@ def _reserve(
 
 
 def receipt_of(session: Session, row: Signoff, view: RoundView | None = None) -> ReceiptView:
-    """The receipt of an act (for this room), in a round of which the caller may have the *view*."""
+    """Return a sign-off's receipt. Pass the round's *view* if already loaded. Package-internal."""
     view = view or tally.round_view(session, session.get_one(Round, row.round_id))
     about = row.act["round"]
-    if "subject" not in about:  # the first acts had only the letter's identifier
+    if "subject" not in about:  # Early sign-offs stored only the letter's id.
         text = tally.text_of(session, view.letter_id, row.act["shown"]["revision"])
         about = {"subject": text.subject, "revision": text.number}
-    done = row.act
+    signoff_document = row.act
 
     def document() -> dict[str, Any]:
         return receipt_document.receipt(
-            done,
+            signoff_document,
             subject=about["subject"],
             revision_number=about["revision"],
             consent_texts=view.consent_texts,
