@@ -1,9 +1,9 @@
-"""What a correction of a letter changes besides spelling, punctuation and layout. Pure.
+"""Detect changes in a correction that go beyond spelling, punctuation and layout.
 
-Members allowed the association to correct just these (``consents.toml``). So nothing passes in silence
-because it is on no list: only what is recognised as a slip does. All else is a `Finding`. Most findings
-refuse the correction: who wants them needs a new revision and a new vote. Where no rule can tell a slip
-from another word, the second person looks at it and says that it is one.
+Members consent only to those three kinds of correction (``consents.toml``). The classifier therefore works as
+an allowlist: any change not recognized as a typo fix becomes a `FlaggedChange`. Most of these block the
+correction and require a new revision and vote. Where no rule can distinguish a typo from a different word, a
+second person must confirm that it is a typo.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from portal.works.fields import readings
 
 
 class ChangeCategory(StrEnum):
-    """What the changed words carry."""
+    """The aspect of meaning that a change may affect."""
 
     structure = "structure"
     demand = "demand"
@@ -50,14 +50,15 @@ REFUSED: Final = frozenset(
         ChangeCategory.force,
     }
 )
-"""No correction of spelling, punctuation or layout changes these, whoever says so."""
+"""Categories that can never be accepted as editorial corrections."""
 
 
 @dataclass(frozen=True)
 class Finding:
-    """Changed words that may carry meaning, with their place (as in `portal.drafting.text.document`).
+    """A change that may affect meaning, located as in `portal.drafting.text.document`.
 
-    ``refused``: it cannot be an editorial correction. ``alone``: no other language changed there.
+    ``refused``: it cannot be accepted as an editorial correction. ``alone``: the passage changed in no other
+    language.
     """
 
     language: str
@@ -71,17 +72,17 @@ class Finding:
 
     @property
     def key(self) -> str:
-        """Names it in a form: the same finding has the same key, another one another."""
+        """A stable, content-derived identifier for use in forms."""
         return digest_of(self.as_json()).removeprefix("sha256:")[:16]
 
     def as_json(self) -> dict[str, Any]:
-        """As the evidence of an amendment names it."""
+        """Return the change as recorded in an amendment's evidence."""
         return {**vars(self), "carries": self.carries.value}
 
 
 @dataclass(frozen=True)
 class _Word:
-    """A word in the form in which two are compared, as written, and whether a list of words has it."""
+    """A word's comparison key, original text and category, and whether the dictionary knows it."""
 
     key: str
     text: str
@@ -93,22 +94,28 @@ Place = tuple[str, str, str]
 
 
 def findings(old: Document, new: Document, names: Collection[str] = ()) -> tuple[Finding, ...]:
-    """Everything in which *new* differs from *old* by more than slips.
+    """Return every difference between *old* and *new* that is more than a typo fix.
 
-    *names* are those of members, addressee and product, in any language.
+    *names* holds the names of the members, addressee and product, in any language.
     """
     if (old.languages, old.prevails) != (new.languages, new.prevails):
         before, after = ", ".join([*old.languages, old.prevails]), ", ".join([*new.languages, new.prevails])
         return (Finding("", "", "", ChangeCategory.structure, refused=True, before=before, after=after),)
-    found = [one for language in old.languages for one in _in_language(old, new, language, names)]
-    places = Counter((one.section_id, one.block_id) for one in _changed(old, new))
-    return tuple(replace(one, alone=places[one.section_id, one.block_id] == 1) for one in found)
+    changes = [change for language in old.languages for change in _in_language(old, new, language, names)]
+    languages_changed = Counter((passage.section_id, passage.block_id) for passage in _changed(old, new))
+    return tuple(
+        replace(change, alone=languages_changed[change.section_id, change.block_id] == 1)
+        for change in changes
+    )
 
 
 def slips(old: Document, new: Document, names: Collection[str] = ()) -> int:
-    """In how many passages only spelling, punctuation or layout changed."""
-    told = {(one.language, one.section_id, one.block_id) for one in findings(old, new, names)}
-    return sum((one.language, one.section_id, one.block_id) not in told for one in _changed(old, new))
+    """Return the number of passages in which only spelling, punctuation or layout changed."""
+    flagged = {(change.language, change.section_id, change.block_id) for change in findings(old, new, names)}
+    return sum(
+        (passage.language, passage.section_id, passage.block_id) not in flagged
+        for passage in _changed(old, new)
+    )
 
 
 @dataclass(frozen=True)
@@ -122,7 +129,7 @@ class _Passage:
 
 
 def _changed(old: Document, new: Document) -> Iterator[_Passage]:
-    """The passages with the same place in both texts whose words differ in any way."""
+    """Yield the passages that exist in both documents and whose text differs."""
     for language in old.languages:
         before, after = _texts(old, language), _texts(new, language)
         for place, (kind, text) in before.items():
@@ -131,12 +138,12 @@ def _changed(old: Document, new: Document) -> Iterator[_Passage]:
 
 
 def _texts(document: Document, language: str) -> dict[tuple[str, str], tuple[str, str]]:
-    """The passages by section and block id, with what they are."""
-    found = {("", ""): ("heading", document.subject[language])}
+    """Return each passage's kind and text, by section and block id."""
+    passages = {("", ""): ("heading", document.subject[language])}
     for section in document.sections[language]:
-        found[section.id, ""] = ("heading", section.heading)
-        found |= {(section.id, block.id): (block.kind.value, block.text) for block in section.blocks}
-    return found
+        passages[section.id, ""] = ("heading", section.heading)
+        passages |= {(section.id, block.id): (block.kind.value, block.text) for block in section.blocks}
+    return passages
 
 
 def _in_language(old: Document, new: Document, language: str, names: Collection[str]) -> Iterator[Finding]:
@@ -148,7 +155,7 @@ def _in_language(old: Document, new: Document, language: str, names: Collection[
                 language, *place, ChangeCategory.structure, refused=True, before=texts[0], after=texts[1]
             )
     if list(before) != list(after) and before.keys() == after.keys():
-        order = [" · ".join(block or section for section, block in one) for one in (before, after)]
+        order = [" · ".join(block or section for section, block in outline) for outline in (before, after)]
         yield Finding(
             language, "", "", ChangeCategory.structure, refused=True, before=order[0], after=order[1]
         )
@@ -158,12 +165,12 @@ def _in_language(old: Document, new: Document, language: str, names: Collection[
 
 
 def _shape(document: Document, language: str) -> dict[tuple[str, str], str]:
-    """The passages in their order, each with its kind, number and deadline."""
-    found = {}
+    """Return the passages in order, each with a marker for its kind, number and deadline."""
+    outline = {}
     for section in document.sections[language]:
-        found[section.id, ""] = "#"
-        found |= {(section.id, block.id): _mark(block) for block in section.blocks}
-    return found
+        outline[section.id, ""] = "#"
+        outline |= {(section.id, block.id): _mark(block) for block in section.blocks}
+    return outline
 
 
 def _mark(block: Block) -> str:
@@ -173,53 +180,56 @@ def _mark(block: Block) -> str:
 
 
 def _in_passage(passage: _Passage, names: Collection[str]) -> Iterator[Finding]:
-    """The changes of one passage, a finding for each run of words; in a demand none is silent."""
+    """Yield a `FlaggedChange` for each changed run of words. Any change to a demand is flagged."""
     place = (passage.language, passage.section_id, passage.block_id)
     renamed = _named(passage.before, names) != _named(passage.after, names)
-    told: set[ChangeCategory] = set()
+    reported: set[ChangeCategory] = set()
     for before, after in _runs(
         _words(passage.before, passage.language), _words(passage.after, passage.language)
     ):
-        carries = _judged(before, after, passage.language)
-        refused = carries in REFUSED or passage.kind == "demand"
-        if carries is ChangeCategory.wording:
-            carries = ChangeCategory.name if renamed else _KINDS.get(passage.kind, carries)
-        told.add(carries)
-        yield Finding(*place, carries, refused, _written(before), _written(after))
+        category = _judged(before, after, passage.language)
+        refused = category in REFUSED or passage.kind == "demand"
+        if category is ChangeCategory.wording:
+            category = ChangeCategory.name if renamed else _KINDS.get(passage.kind, category)
+        reported.add(category)
+        yield Finding(*place, category, refused, _written(before), _written(after))
     whole = passage.before, passage.after
-    # What the words by themselves do not show: 1.5 and 15, a name whose parts were put apart.
-    if ChangeCategory.figure not in told and _figures(passage) != _figures(passage, after=True):
+    # Catch changes that a word comparison misses, such as 1.5 to 15 or a name split in two.
+    if ChangeCategory.figure not in reported and _figures(passage) != _figures(passage, after=True):
         yield Finding(*place, ChangeCategory.figure, True, *whole)
-    elif not told and (renamed or passage.kind == "demand"):
+    elif not reported and (renamed or passage.kind == "demand"):
         yield Finding(*place, ChangeCategory.name if renamed else ChangeCategory.demand, False, *whole)
     elif passage.kind != "demand":
         yield from _in_marks(passage)
 
 
 def _in_marks(passage: _Passage) -> Iterator[Finding]:
-    """Other punctuation where it can turn a sentence round: beside a negation or what binds."""
-    for one in punctuation.moved(passage.before, passage.after, passage.language):
-        if any(_binds(sentence, passage.language) for sentence in one.sentences):
+    """Yield punctuation changes in sentences that contain a negation or a word of obligation or scope."""
+    for change in punctuation.moved(passage.before, passage.after, passage.language):
+        if any(_binds(sentence, passage.language) for sentence in change.sentences):
             place = (passage.language, passage.section_id, passage.block_id)
-            yield Finding(*place, ChangeCategory.marks, False, one.before, one.after)
+            yield Finding(*place, ChangeCategory.marks, False, change.before, change.after)
 
 
 def _binds(sentence: str, language: str) -> bool:
-    """Whether a sentence has a negation or a word of force; any may, in a language without a list of them."""
+    """Return True if a sentence contains a negation or a word of obligation or scope.
+
+    Always True for languages without word lists.
+    """
     if language.partition("-")[0] not in {"en", "ja"}:
         return True
     return any(
-        one.carries in {ChangeCategory.negation, ChangeCategory.force} for one in _words(sentence, language)
+        word.carries in {ChangeCategory.negation, ChangeCategory.force} for word in _words(sentence, language)
     )
 
 
 _KINDS: Final = {"demand": ChangeCategory.demand, "heading": ChangeCategory.heading}
-"""What other words mean by where they stand."""
+"""The category of a wording change, by kind of passage."""
 
 
 def _runs(old: Sequence[_Word], new: Sequence[_Word]) -> Iterator[tuple[Sequence[_Word], Sequence[_Word]]]:
-    """What was taken out and what stands in its place; a word for a word where there are as many."""
-    matcher = SequenceMatcher(None, [one.key for one in old], [one.key for one in new], autojunk=False)
+    """Yield (removed, inserted) runs of words. Runs of equal length are paired word by word."""
+    matcher = SequenceMatcher(None, [word.key for word in old], [word.key for word in new], autojunk=False)
     for tag, start, end, first, last in matcher.get_opcodes():
         if tag == "equal":
             continue
@@ -232,32 +242,32 @@ def _runs(old: Sequence[_Word], new: Sequence[_Word]) -> Iterator[tuple[Sequence
 
 
 def _judged(before: Sequence[_Word], after: Sequence[_Word], language: str) -> ChangeCategory:
-    """What a changed run of words carries, the gravest first."""
-    carried = {one.carries for one in (*before, *after)}
+    """Return the most serious category that applies to a changed run of words."""
+    categories = {word.carries for word in (*before, *after)}
     if language.partition("-")[0] == "en" and _turned(before, after):
-        carried.add(ChangeCategory.negation)
-    gravest = (ChangeCategory.figure, ChangeCategory.negation, ChangeCategory.force, ChangeCategory.name)
-    return next((one for one in gravest if one in carried), ChangeCategory.wording)
+        categories.add(ChangeCategory.negation)
+    by_severity = (ChangeCategory.figure, ChangeCategory.negation, ChangeCategory.force, ChangeCategory.name)
+    return next((category for category in by_severity if category in categories), ChangeCategory.wording)
 
 
 def _turned(before: Sequence[_Word], after: Sequence[_Word]) -> bool:
-    """Whether a word became its opposite by its beginning or end: lawful, unlawful; careful, careless."""
-    old, new = {one.key for one in before}, {one.key for one in after}
-    for here, there in ((old, new), (new, old)):
-        for one in here:
-            if any(prefix + one in there for prefix in _lists("en")["prefixes"]):
+    """Return True if an affix reverses a word's meaning: lawful/unlawful, careful/careless."""
+    old, new = {word.key for word in before}, {word.key for word in after}
+    for words, other_words in ((old, new), (new, old)):
+        for word in words:
+            if any(prefix + word in other_words for prefix in _lists("en")["prefixes"]):
                 return True
-            if one.endswith("less") and {one[:-4], one[:-4] + "ful"} & there:
+            if word.endswith("less") and {word[:-4], word[:-4] + "ful"} & other_words:
                 return True
     return False
 
 
-# --- words ----------------------------------------------------------------------------------------
+# --- Tokenization ---
 
 _LATIN: Final = re.compile(
     r"\^\[|\d+(?:[.,:/-]\d+)*[a-z]*|[^\W\d_]+(?:'[^\W\d_]+)*|[^\w\s.,;:'\"()\[\]*\\«»‐‑–—-]", re.IGNORECASE
 )
-"""Words, numbers with what is inside them, the beginning of a footnote, and signs that say something."""
+"""Matches words, numbers with their separators, footnote openers and meaningful symbols."""
 _SENTENCE_ENDS: Final = re.compile(r"(?:^|[.!?:]['\")]*\s+)$")
 _DIGITS: Final = re.compile(r"[\d〇零一二三四五六七八九十百千万億兆%§$€£¥]")
 _PLAINER: Final = str.maketrans({"’": "'", "‘": "'", "“": '"', "”": '"', "、": ",", "。": "."})
@@ -265,7 +275,7 @@ _PLAINER: Final = str.maketrans({"’": "'", "‘": "'", "“": '"', "”": '"',
 
 @lru_cache(maxsize=512)
 def _words(text: str, language: str) -> tuple[_Word, ...]:
-    """The words of a text as they are compared; without spaces and punctuation."""
+    """Split a text into normalized words, dropping spaces and punctuation."""
     plain = unicodedata.normalize("NFKC", text).translate(_PLAINER)
     if language.partition("-")[0] == "ja":
         return tuple(_japanese(plain))
@@ -275,71 +285,75 @@ def _words(text: str, language: str) -> tuple[_Word, ...]:
 
 def _latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator[_Word]:
     last = ""
-    for found in _LATIN.finditer(text):
-        written = found[0]
-        begins = _SENTENCE_ENDS.search(text, 0, found.start()) is not None
+    for match in _LATIN.finditer(text):
+        written = match[0]
+        begins = _SENTENCE_ENDS.search(text, 0, match.start()) is not None
         key = written.lower() if begins or written.lower() == "it's" else written
         key = _misspellings().get(key, key) if lists else key
-        carries = _carried(key if key.islower() else written, lists, begins=begins)
-        if key == last and key.isalpha() and carries in {None, ChangeCategory.force}:
-            continue  # a word that was typed twice
+        category = _carried(key if key.islower() else written, lists, begins=begins)
+        if key == last and key.isalpha() and category in {None, ChangeCategory.force}:
+            continue  # Ignore an accidentally repeated word.
         last = key
-        yield _Word(key, written, carries)
+        yield _Word(key, written, category)
 
 
 def _carried(written: str, lists: Mapping[str, Collection[str]], *, begins: bool) -> ChangeCategory | None:
-    small = written.lower()
-    if any(one.isdigit() for one in small) or _DIGITS.search(small) or small in lists.get("number", ()):
+    lowered = written.lower()
+    if (
+        any(char.isdigit() for char in lowered)
+        or _DIGITS.search(lowered)
+        or lowered in lists.get("number", ())
+    ):
         return ChangeCategory.figure
-    if small in lists.get("negation", ()) or small.endswith("n't"):
+    if lowered in lists.get("negation", ()) or lowered.endswith("n't"):
         return ChangeCategory.negation
-    if small in lists.get("force", ()) or small in {"/", "&", "?", "^["}:
+    if lowered in lists.get("force", ()) or lowered in {"/", "&", "?", "^["}:
         return ChangeCategory.force
     return ChangeCategory.name if not begins and written[:1].isupper() else None
 
 
 _TWICE: Final = re.compile(r"([をがにの])\1")
-"""Particles that were typed twice; not はは and もも, which are words."""
+"""Matches accidentally doubled particles. はは and もも are excluded because they are words."""
 _LAW: Final = re.compile(r"(?:法|条約|規則|指令|協定|会社|協会)$")
 
 
 def _japanese(text: str) -> Iterator[_Word]:
     lists = _lists("ja")
-    for one in readings.words(_TWICE.sub(r"\1", text)):
-        root = one.means[0]
-        carries = None
-        if _DIGITS.search(one.text) or root in lists["number"] or one.kind == "数詞":
-            carries = ChangeCategory.figure
+    for token in readings.words(_TWICE.sub(r"\1", text)):
+        root = token.means[0]
+        category = None
+        if _DIGITS.search(token.text) or root in lists["number"] or token.kind == "数詞":
+            category = ChangeCategory.figure
         elif root in lists["negation"] or root[:1] in "不非無未否":
-            carries = ChangeCategory.negation
+            category = ChangeCategory.negation
         elif root in lists["force"]:
-            carries = ChangeCategory.force
-        elif one.kind == "固有名詞" or not one.known or _LAW.search(root) or root.isascii():
-            carries = ChangeCategory.name
-        yield _Word("/".join(one.means), one.text, carries, one.known)
+            category = ChangeCategory.force
+        elif token.kind == "固有名詞" or not token.known or _LAW.search(root) or root.isascii():
+            category = ChangeCategory.name
+        yield _Word("/".join(token.means), token.text, category, token.known)
 
 
 def _figures(passage: _Passage, *, after: bool = False) -> tuple[Any, ...]:
-    """Every number as it stands in the passage, and the figures that are read from them."""
+    """Return the passage's numbers as written and the quantities parsed from them."""
     text = unicodedata.normalize("NFKC", passage.after if after else passage.before)
-    return re.findall(r"\d+(?:[.,]\d+)*", text), [one.key for one in figures(text, passage.language)]
+    return re.findall(r"\d+(?:[.,]\d+)*", text), [figure.key for figure in figures(text, passage.language)]
 
 
 def _named(text: str, names: Iterable[str]) -> Counter[str]:
-    """How often each name stands in the text, letter by letter."""
+    """Count the exact occurrences of each name in the text, after NFKC normalization."""
     plain = unicodedata.normalize("NFKC", text)
     return Counter(
         {
-            name: found
+            name: count
             for name in names
-            if name and (found := plain.count(unicodedata.normalize("NFKC", name)))
+            if name and (count := plain.count(unicodedata.normalize("NFKC", name)))
         }
     )
 
 
 def _written(words: Iterable[_Word]) -> str:
-    texts = [one.text for one in words]
-    return ("" if any(readings.is_japanese(one) for one in texts) else " ").join(texts)
+    texts = [word.text for word in words]
+    return ("" if any(readings.is_japanese(text) for text in texts) else " ").join(texts)
 
 
 @lru_cache(maxsize=4)
@@ -350,6 +364,6 @@ def _lists(language: str) -> Mapping[str, frozenset[str]]:
 
 @lru_cache(maxsize=1)
 def _misspellings() -> Mapping[str, str]:
-    """English misspellings that are no word themselves, with the right one."""
-    pairs = (one.partition(":") for one in _lists("en")["misspelt"])
+    """Return a map from English misspellings that are not themselves words to their corrections."""
+    pairs = (entry.partition(":") for entry in _lists("en")["misspelt"])
     return {wrong: right for wrong, _, right in pairs}

@@ -1,4 +1,4 @@
-"""What a member sees of the corrections since it answered, and its objection to them (DESIGN §3.2)."""
+"""Show a member the corrections made since its answer, and record objections (invariant 2)."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ OBJECTION_FORMAT: Final = "rensho/objection/1"
 
 @dataclass(frozen=True)
 class Corrected:
-    """How a member's answer stands to a text that was corrected since.
+    """The status of a member's answer after the text was corrected.
 
-    ``since``: the corrections after its answer, oldest first. ``until``: to when it may object; None once
-    that is over, or where its answer does not wait for it. ``signed_id`` is the revision it answered to.
+    ``since`` holds the later amendments, oldest first. ``until`` is the deadline for objecting, or None if it
+    has passed or the answer is not waiting for it. ``signed_id`` is the revision that the member answered.
     """
 
     answer: SignoffView
@@ -48,10 +48,9 @@ class Corrected:
 
 
 def corrected(session: Session, act: Actor, *, round_id: str, member_id: str) -> Corrected | None:
-    """How the member's answer stands to the text as it is now.
+    """Return the status of a member's answer, or None if it has none or nothing was corrected since.
 
-    None without an answer, or without a correction since. For the member itself and for staff; `NotFound`
-    else.
+    Raises `NotFound` unless the actor is staff or belongs to that member.
     """
     require_permission(act, Permission.round_read, member_id=member_id)
     answer = tally.answers(session, round_id).get(member_id)
@@ -67,51 +66,53 @@ def corrected(session: Session, act: Actor, *, round_id: str, member_id: str) ->
         answer,
         bearing,
         later,
-        max(one.object_until for one in later) if waits else None,
+        max(amendment.object_until for amendment in later) if waits else None,
         tally.text_of(session, row.letter_id, answer.text).id,
     )
 
 
 def bearings(session: Session, act: Actor, *, round_id: str) -> Mapping[AnswerValidity, int]:
-    """How many approvals count for the corrected text, wait for the time to object, and are asked anew."""
+    """Count the round's approvals by their validity for the corrected text."""
     require_permission(act, Permission.correction_propose)
-    given = {one: answer for one, answer in tally.answers(session, round_id).items() if answer.approves}
-    return Counter(tally.bearings(session, round_id, given, act.at).values())
+    approvals = {
+        member_id: answer for member_id, answer in tally.answers(session, round_id).items() if answer.approves
+    }
+    return Counter(tally.bearings(session, round_id, approvals, act.at).values())
 
 
 def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason: str = "") -> Corrected:
-    """The member objects to the corrections since its approval: that does not count for the corrected text.
+    """Object to the corrections made since the member's approval, so that it no longer counts.
 
-    *shown* is the digest of the corrected text that was on the screen. Pressed twice, it objected once.
-    Raises `StaleDataError` where the text was corrected again, `Conflict` where the vote or the time to object is
-    over, or nothing of the company's would count by itself.
+    *shown* is the digest of the corrected text that was displayed. Idempotent. Raises `StaleDataError` if the
+    text was corrected again, and `Conflict` if the round or objection period has ended or the member has no
+    approval that would carry over.
     """
     about = step_up_binding(round_id, shown)
     require_permission(act, Permission.amendment_object, member_id=act.member_id, about=about)
     row = db.lock(session, Round, round_id)
     line = roll_line_of(session, act, row)
     authority = require_live_seat(session, act, Permission.amendment_object)
-    if (reason := reason.strip()) and (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", wrong)])
+    if (reason := reason.strip()) and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
+        raise ValidationError([FieldError("reason", error)])
     view = tally.round_view(session, row)
-    now = corrected(session, act, round_id=round_id, member_id=line.member_id)
-    if now is not None and _has_objected(session, now, line.member_id):
-        return now
+    status = corrected(session, act, round_id=round_id, member_id=line.member_id)
+    if status is not None and _has_objected(session, status, line.member_id):
+        return status
     if not view.takes_acts(act.at):
         raise Conflict(
             msg("This vote is over. Until the letter has its number you can withdraw your answer.")
         )
     if shown != view.revision_digest:
         raise StaleDataError(MOVED["revision"])
-    if now is None or now.bearing is AnswerValidity.stale or not now.answer.approves:
+    if status is None or status.bearing is AnswerValidity.stale or not status.answer.approves:
         raise Conflict(
             msg("No approval of your company would count for the corrected text; there is nothing to stop.")
         )
-    if now.until is None:
+    if status.until is None:
         raise Conflict(msg("The time to object is over. You can still change or withdraw your answer."))
-    for one in now.since:
-        if act.at < one.object_until:
-            _insert(session, act, one, line=line, reason=reason, authority=authority)
+    for amendment in status.since:
+        if act.at < amendment.object_until:
+            _insert(session, act, amendment, line=line, reason=reason, authority=authority)
     emails.to_staff(
         session,
         act,
@@ -128,7 +129,8 @@ def object_to(session: Session, act: Actor, *, round_id: str, shown: str, reason
 
 def _has_objected(session: Session, now: Corrected, member_id: str) -> bool:
     query = sa.select(Objection.id).where(
-        Objection.member_id == member_id, Objection.amendment_id.in_([one.id for one in now.since])
+        Objection.member_id == member_id,
+        Objection.amendment_id.in_([amendment.id for amendment in now.since]),
     )
     return session.scalar(query.limit(1)) is not None
 

@@ -1,8 +1,8 @@
-"""Which sentences of a passage have other punctuation than before. Pure.
+"""Find the sentences of a passage whose punctuation changed.
 
-A comma can turn a sentence round without a word being changed: "No, licences are granted" and "No licences
-are granted". So the marks between the words are compared too; quotation marks and dashes of another
-shape, emphasis, spaces and apostrophes are none.
+A comma alone can reverse a sentence: "No, licences are granted" and "No licences are granted". The marks
+between words are therefore compared too. The style of quotation marks and dashes, emphasis, spaces and
+apostrophes are ignored.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from typing import Final
 
 _WORD: Final = re.compile(r"[^\W_]+(?:['’][^\W_]+)*")
 _SIGN: Final = re.compile(r"[A-Za-z0-9Ａ-Ｚａ-ｚ０-９]+|[^\W_]")
-"""What stands between marks: a word; in Japanese, which has no spaces, a single character."""
+"""Matches a token of Japanese text, which has no spaces: a Latin word or a single character."""
 _PLAIN: Final = str.maketrans(
     {"“": '"', "”": '"', "„": '"', "、": ",", "。": ".", **dict.fromkeys("‐‑‒–—―−", "-")}
 )
 _NO_MARKS: Final = re.compile(r"[\s'‘’*_\\]+")
 _AROUND: Final = {"ja": 14}
-"""Words, or characters, that are shown on either side of a mark, where it is not `_FEW`."""
+"""Tokens of context to show on each side of a mark, for languages that override `_DEFAULT_CONTEXT`."""
 _FEW: Final = 4
 
 
 @dataclass(frozen=True)
 class Moved:
-    """Other marks in one place: what stood around them and stands there now; ``sentences``: all of it."""
+    """A punctuation change: excerpts before and after it, and the complete old and new ``sentences``."""
 
     before: str
     after: str
@@ -37,35 +37,35 @@ class Moved:
 
 @dataclass(frozen=True)
 class _Text:
-    """A text as words and the gaps around them; gap *n* is the one before word *n*."""
+    """A text split into words and the gaps around them. Gap *n* precedes word *n*."""
 
     text: str
     words: tuple[re.Match[str], ...]
     gaps: tuple[str, ...]
     ends: tuple[int, ...]
-    """The gaps in which a sentence begins or ends."""
+    """Indexes of the gaps at sentence boundaries."""
 
     def part(self, first: int, last: int) -> str:
-        """The text from gap *first* to gap *last*, both included."""
+        """Return the text from gap *first* to gap *last*, inclusive."""
         start = self.words[first - 1].end() if first else 0
         end = self.words[last].start() if last < len(self.words) else len(self.text)
         return self.text[start:end].strip()
 
     def around(self, first: int, last: int, few: int) -> str:
-        """These gaps with a few words on either side, within their sentences."""
+        """Return these gaps with *few* words of context on each side, within their sentences."""
         start, end = self.sentence(first, last)
-        found = self.part(max(start, first - few), min(end, last + few))
-        return found if start == first else found.lstrip(" .,;:!?、。")
+        excerpt = self.part(max(start, first - few), min(end, last + few))
+        return excerpt if start == first else excerpt.lstrip(" .,;:!?、。")
 
     def sentence(self, first: int, last: int) -> tuple[int, int]:
-        """The gaps between which the sentences lie that these gaps stand in, or part."""
+        """Return the boundaries of the sentences that contain or adjoin these gaps."""
         return max(n for n in self.ends if n < first or not n), min(
             n for n in self.ends if n > last or n == len(self.words)
         )
 
 
 def moved(before: str, after: str, language: str) -> Iterator[Moved]:
-    """Every place in which the marks are others, in order; one for each sentence."""
+    """Yield the punctuation changes in order, at most one per sentence."""
     old, new = _read(before, language), _read(after, language)
     few = _AROUND.get(language.partition("-")[0], _FEW)
     for (first, last), (start, end) in _by_sentence(old, new):
@@ -77,63 +77,65 @@ Gaps = tuple[int, int]
 
 
 def _by_sentence(old: _Text, new: _Text) -> Iterator[tuple[Gaps, Gaps]]:
-    """The gaps that differ, those of one sentence together: a comma that moved is one change."""
+    """Yield the differing gap ranges, merged by sentence so that a moved comma is one change."""
     last: tuple[Gaps, Gaps] | None = None
-    for here, there in _differ(old, new):
+    for old_range, new_range in _differ(old, new):
         if last is not None and (
-            here[0] <= old.sentence(*last[0])[1] or there[0] <= new.sentence(*last[1])[1]
+            old_range[0] <= old.sentence(*last[0])[1] or new_range[0] <= new.sentence(*last[1])[1]
         ):
-            last = (last[0][0], here[1]), (last[1][0], there[1])
+            last = (last[0][0], old_range[1]), (last[1][0], new_range[1])
             continue
         if last is not None:
             yield last
-        last = here, there
+        last = old_range, new_range
     if last is not None:
         yield last
 
 
 def _differ(old: _Text, new: _Text) -> Iterator[tuple[Gaps, Gaps]]:
-    """Gaps around the same words that have other marks, each from the first to the last one."""
+    """Yield the (old, new) ranges of corresponding gaps whose punctuation differs."""
     if old.gaps == new.gaps and len(old.words) == len(new.words):
         return
-    one, other = _keys(old), _keys(new)
+    old_keys, new_keys = _keys(old), _keys(new)
     first = start = 0
-    for here, there, size in SequenceMatcher(None, one, other, autojunk=False).get_matching_blocks():
-        if not _alike(old.gaps[first : here + 1], new.gaps[start : there + 1]):
-            yield (first, here), (start, there)
+    for old_index, new_index, size in SequenceMatcher(
+        None, old_keys, new_keys, autojunk=False
+    ).get_matching_blocks():
+        if not _alike(old.gaps[first : old_index + 1], new.gaps[start : new_index + 1]):
+            yield (first, old_index), (start, new_index)
         for n in range(1, size):
-            if old.gaps[here + n] != new.gaps[there + n]:
-                yield (here + n, here + n), (there + n, there + n)
-        first, start = here + size, there + size
+            if old.gaps[old_index + n] != new.gaps[new_index + n]:
+                yield (old_index + n, old_index + n), (new_index + n, new_index + n)
+        first, start = old_index + size, new_index + size
 
 
 def _keys(text: _Text) -> list[str]:
-    return [unicodedata.normalize("NFKC", one[0]).casefold() for one in text.words]
+    return [unicodedata.normalize("NFKC", word[0]).casefold() for word in text.words]
 
 
 def _alike(old: Sequence[str], new: Sequence[str]) -> bool:
-    """Whether the gaps around and between other words have the same marks in the same places."""
+    """Return True if the gaps around and between changed words have the same punctuation."""
     if len(old) == len(new):
         return old == new
     if min(len(old), len(new)) > 1 and (old[0], old[-1]) != (new[0], new[-1]):
         return False
-    return "".join(old) == "".join(new)  # a word typed twice, or written in two
+    return "".join(old) == "".join(new)  # A word was repeated or split in two.
 
 
 def _read(text: str, language: str) -> _Text:
     japanese = language.partition("-")[0] == "ja"
     words = tuple((_SIGN if japanese else _WORD).finditer(text))
-    edges = [0, *(edge for one in words for edge in one.span()), len(text)]
+    edges = [0, *(edge for word in words for edge in word.span()), len(text)]
     gaps = [text[edges[n] : edges[n + 1]] for n in range(0, len(edges), 2)]
-    plain = [_NO_MARKS.sub("", unicodedata.normalize("NFKC", one).translate(_PLAIN)) for one in gaps]
+    plain = [_NO_MARKS.sub("", unicodedata.normalize("NFKC", gap).translate(_PLAIN)) for gap in gaps]
     ends = [
         n
-        for n, one in enumerate(plain[1:-1], 1)
-        if any(mark in one for mark in ".!?") and _begins(words[n][0], japanese=japanese)
+        for n, gap in enumerate(plain[1:-1], 1)
+        if any(mark in gap for mark in ".!?") and _begins(words[n][0], japanese=japanese)
     ]
     return _Text(text, words, tuple(plain), (0, *ends, len(words)))
 
 
 def _begins(word: str, *, japanese: bool) -> bool:
-    """Whether a sentence can begin with this word: not behind the point of 1.5, or of e.g."""
+    """Return True if a sentence can start with this word, ruling out the periods in "1.5" and "e.g."."""
     return not word[0].isdigit() if japanese else not word[0].islower()

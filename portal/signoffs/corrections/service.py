@@ -1,7 +1,7 @@
-"""Editorial corrections of a text under vote (DESIGN §3.2): one of staff proposes, another confirms.
+"""Propose and confirm editorial corrections during a round (invariant 2).
 
-Every use case here locks the round's row first, as every act in the round does: an answer, the count and a
-correction come one after the other.
+One staff user proposes a correction and another confirms it. Every write locks the round's row first, which
+serializes corrections with answers and tallies.
 """
 
 from __future__ import annotations
@@ -50,14 +50,15 @@ CARRIES: Final[Mapping[ChangeCategory, LazyMessage]] = {
     ChangeCategory.wording: msg("A word is another one"),
     ChangeCategory.marks: msg("Punctuation changes where it may change the meaning"),
 }
-"""What a finding says to a person."""
+"""User-facing description of each category."""
 
 
 @dataclass(frozen=True)
 class CorrectionView:
-    """A correction that waits for a second person, with all that this person has to look at.
+    """A pending correction, with everything that the second person must review.
 
-    ``lines``: the redline by language. ``slips``: passages in which only spelling or punctuation changed.
+    ``lines`` is the redline by language. ``slips`` counts the passages in which only spelling or punctuation
+    changed.
     """
 
     id: str
@@ -77,11 +78,11 @@ class CorrectionView:
 def propose(
     session: Session, act: Actor, *, round_id: str, shown: str, texts: Mapping[str, str], reason: str
 ) -> CorrectionView:
-    """Propose *texts* (by language, in the editing format) in place of the text that is voted on.
+    """Propose *texts* (by language, in the editing format) as a correction of the round's text.
 
-    *shown* is the digest of the text that was on the screen. Nothing changes before another person confirms
-    it. Raises `ValidationError` for what is no correction of spelling, punctuation or layout, `StaleDataError` where the text
-    moved, `Conflict` where another correction waits or the vote is over.
+    *shown* is the digest of the text that was displayed. Nothing changes until another person confirms.
+    Raises `ValidationError` for changes beyond spelling, punctuation or layout, `StaleDataError` if the text
+    has changed, and `Conflict` if another correction is pending or the round has ended.
     """
     require_permission(act, Permission.correction_propose)
     row = db.lock(session, Round, round_id)
@@ -91,20 +92,20 @@ def propose(
         raise StaleDataError(MOVED["revision"])
     if _waiting(session, round_id) is not None:
         raise Conflict(msg("Another correction waits for a second person. Confirm it or take it back first."))
-    if (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", wrong)])
+    if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
+        raise ValidationError([FieldError("reason", error)])
     document = drafts.corrected(session, view.revision_id, texts)
     old = drafting.revision_of(session, view.revision_id)
     if document.digest == old.digest:
         raise Conflict(msg("Nothing is corrected yet: the text is the one that is voted on."))
     refused = {
-        (one.language, one.carries, one.before, one.after): one
-        for one in findings(old.document, document, _names(session, view))
-        if one.refused
+        (change.language, change.carries, change.before, change.after): change
+        for change in findings(old.document, document, _names(session, view))
+        if change.refused
     }
     if refused:
         raise ValidationError(
-            [FieldError(f"text_{one.language}", told(one)) for one in refused.values()],
+            [FieldError(f"text_{change.language}", told(change)) for change in refused.values()],
             msg("This is more than a correction of spelling, punctuation or layout."),
         )
     drafts.ask_counsel(session, act, letter_id=view.letter_id, document=document)
@@ -134,21 +135,21 @@ def propose(
 
 
 def waiting(session: Session, act: Actor, *, round_id: str) -> CorrectionView | None:
-    """The correction that waits for a second person; None where none does."""
+    """Return the correction awaiting confirmation, if any."""
     require_permission(act, Permission.correction_propose)
     row = _waiting(session, round_id)
     return None if row is None else _view(session, row)
 
 
 def end(session: Session, act: Actor, *, round_id: str, correction_id: str, reason: str) -> None:
-    """Take the own correction back, or turn somebody else's down. Raises `StaleDataError` where it no longer waits."""
+    """Withdraw or reject a pending correction. Raises `StaleDataError` if it is no longer pending."""
     require_permission(act, Permission.correction_propose)
     db.lock(session, Round, round_id)
     row = _waiting(session, round_id)
     if row is None or row.id != correction_id:
         raise StaleDataError(GONE)
-    if (wrong := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", wrong)])
+    if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
+        raise ValidationError([FieldError("reason", error)])
     row.ended_at, row.ended_by, row.end_reason = act.at, _person(act), reason.strip()
     session.flush()
     log.append(session, act, "signoffs:correction:ended", row.id, {"round": round_id})
@@ -167,33 +168,36 @@ def confirm(
     accepted: Collection[str],
     window: timedelta,
 ) -> AmendmentView:
-    """Let the correction join the vote: the text voted on is the corrected one from now on.
+    """Apply a pending correction to the round's text and notify every member on the roll.
 
-    *shown* is the digest of the corrected text that was on the screen, *accepted* the keys of the findings
-    that the person has looked at and takes for slips, *window* how long members may object. Every member on
-    the roll is told. Pressed twice, it has joined once.
+    *shown* is the digest of the corrected text that was displayed. *accepted* holds the keys of the flagged
+    changes that the user confirmed as typo fixes. *window* is the length of the objection period. Idempotent.
 
-    Raises `Forbidden` for who proposed it, also by another account of that name; `ValidationError` while a finding is
-    not accepted; `StaleDataError` where the correction or the text moved; `Conflict` where the vote is over, or would
-    be before the time to object is.
+    Raises `Forbidden` for the proposer, including another account with the same name; `ValidationError` if a
+    flagged change is not accepted; `StaleDataError` if the correction or text has changed; and `Conflict` if
+    the round has ended or would end before the objection period does.
     """
     require_permission(act, Permission.correction_confirm, about=step_up_binding(correction_id, shown))
     row = db.lock(session, Round, round_id)
     drafting.hold(session, row.letter_id)
-    made = tally.amendments(session, round_id)
-    joined = session.scalar(sa.select(Amendment.id).where(Amendment.correction_id == correction_id))
-    if joined is not None:
-        return next(one for one in made if one.id == joined)
+    amendments = tally.amendments(session, round_id)
+    amendment_id = session.scalar(sa.select(Amendment.id).where(Amendment.correction_id == correction_id))
+    if amendment_id is not None:
+        return next(amendment for amendment in amendments if amendment.id == amendment_id)
     view = tally.round_view(session, row)
     _require_open(view, act)
-    found = _waiting(session, round_id)
-    if found is None or (found.id, found.digest, found.base_id) != (correction_id, shown, view.revision_id):
+    pending = _waiting(session, round_id)
+    if pending is None or (pending.id, pending.digest, pending.base_id) != (
+        correction_id,
+        shown,
+        view.revision_id,
+    ):
         raise StaleDataError(GONE)
-    one = _view(session, found)
-    if is_same_person(act, one.proposed_by, one.proposed_by_name):
+    correction = _view(session, pending)
+    if is_same_person(act, correction.proposed_by, correction.proposed_by_name):
         raise Forbidden(msg("You proposed this correction; another person of the association confirms it."))
     authority = require_live_seat(session, act, Permission.correction_confirm)
-    missing = [finding for finding in one.findings if finding.key not in accepted or finding.refused]
+    missing = [finding for finding in correction.findings if finding.key not in accepted or finding.refused]
     if missing:
         raise ValidationError(
             [FieldError("accepted", told(finding)) for finding in missing],
@@ -204,7 +208,7 @@ def confirm(
         raise Conflict(
             msg("The time to object would end after the vote. Extend the deadline first, then confirm.")
         )
-    _join(session, act, view, one, until, authority)
+    _join(session, act, view, correction, until, authority)
     return tally.amendments(session, round_id)[-1]
 
 
@@ -212,13 +216,15 @@ def _join(
     session: Session,
     act: Actor,
     view: RoundView,
-    one: CorrectionView,
+    correction: CorrectionView,
     until: datetime,
     authority: Mapping[str, Any] | None,
 ) -> None:
-    """Revision, amendment, log entry and the members' notices."""
+    """Publish the corrected revision, store and log the amendment, and notify the members."""
     before = view.revision_digest
-    revision = drafts.publish(session, act, letter_id=view.letter_id, document=one.document, note=one.reason)
+    revision = drafts.publish(
+        session, act, letter_id=view.letter_id, document=correction.document, note=correction.reason
+    )
     amendment_id, number = new_id(), len(view.amendments) + 1
     document = {
         "format": AMENDMENT_FORMAT,
@@ -228,12 +234,12 @@ def _join(
         "number": number,
         "before": before,
         "after": revision.digest,
-        "reason": one.reason,
-        "findings": [finding.as_json() for finding in one.findings],
+        "reason": correction.reason,
+        "findings": [finding.as_json() for finding in correction.findings],
         "object_until": instant(until),
         "proposed": {
-            "person": {"id": one.proposed_by, "name": one.proposed_by_name},
-            "at": instant(one.proposed_at),
+            "person": {"id": correction.proposed_by, "name": correction.proposed_by_name},
+            "at": instant(correction.proposed_at),
         },
         "evidence": receipt_document.evidence(act, authority),
     }
@@ -241,7 +247,7 @@ def _join(
         id=amendment_id,
         round_id=view.id,
         number=number,
-        correction_id=one.id,
+        correction_id=correction.id,
         before_id=view.revision_id,
         before_digest=before,
         revision_id=revision.id,
@@ -250,41 +256,41 @@ def _join(
         act=document,
         digest=digest_of(document),
         at=act.at,
-        proposed_by=one.proposed_by,
+        proposed_by=correction.proposed_by,
         confirmed_by=_person(act),
     )
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:amendment:joined", new.id, {"round": view.id, "act": new.digest})
-    now = tally.round_view(session, session.get_one(Round, view.id))
-    given = tally.answers(session, view.id)
-    how = tally.bearings(session, view.id, given, act.at)
+    updated = tally.round_view(session, session.get_one(Round, view.id))
+    answers = tally.answers(session, view.id)
+    validities = tally.bearings(session, view.id, answers, act.at)
     for line in tally.roll(session, view.id):
-        bearing = how.get(line.member_id)
-        approves = line.member_id in given and given[line.member_id].approves
+        validity = validities.get(line.member_id)
+        approves = line.member_id in answers and answers[line.member_id].approves
         context = {
-            "reason": one.reason,
+            "reason": correction.reason,
             "until": instant(until),
             "approves": approves,
-            "waits": bearing is AnswerValidity.waits,
-            "stale": bearing is AnswerValidity.stale,
+            "waits": validity is AnswerValidity.waits,
+            "stale": validity is AnswerValidity.stale,
         }
         emails.to_members(
             session,
             act,
             template="signoffs/corrected",
-            round_=now,
+            round_=updated,
             member_ids=[line.member_id],
             about=new.id,
             context=context,
         )
 
 
-# --- inside ---------------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def told(finding: Finding) -> LazyMessage:
-    """A finding as a sentence, with the words as they were and as they would be."""
+    """Return a message that describes a flagged change, with the old and new wording."""
     return msg(
         "%(what)s: “%(before)s” → “%(after)s”",
         what=CARRIES[finding.carries],
@@ -309,7 +315,7 @@ def _person(act: Actor) -> str:
 
 
 def _waiting(session: Session, round_id: str) -> Correction | None:
-    """The proposed correction that has neither joined the vote nor ended."""
+    """Return the proposed correction that has been neither confirmed nor discarded, if any."""
     return session.scalars(
         sa.select(Correction)
         .outerjoin(Amendment, Amendment.correction_id == Correction.id)
@@ -333,13 +339,13 @@ def _view(session: Session, row: Correction) -> CorrectionView:
         identity.people(session, [row.proposed_by])[row.proposed_by].name,
         findings(old, new, names),
         slips(old, new, names),
-        {one: redline.compare(old, new, one) for one in new.languages},
+        {language: redline.compare(old, new, language) for language in new.languages},
     )
 
 
 def _names(session: Session, view: RoundView) -> frozenset[str]:
-    """Names of members, association, addressee and product: a letter less in one of them is no slip."""
+    """Return the member, association, addressee and product names, in which any change is flagged."""
     product = drafting.letter_of(session, view.letter_id).brief["product"]["names"]
-    some = [view.frame["addressee"]["names"], view.frame["association"]["names"], product]
-    some += [line.names for line in tally.roll(session, view.id)]
-    return frozenset(name for names in some for name in names.values() if name)
+    name_sets = [view.frame["addressee"]["names"], view.frame["association"]["names"], product]
+    name_sets += [line.names for line in tally.roll(session, view.id)]
+    return frozenset(name for names in name_sets for name in names.values() if name)
