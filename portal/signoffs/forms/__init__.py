@@ -1,1 +1,1 @@
-"""Forms."""
+"""Forms for rounds, sign-offs and offline answers."""

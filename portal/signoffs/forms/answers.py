@@ -1,4 +1,4 @@
-"""Forms of this room, and the words of its choices."""
+"""Forms for answering, managing and countersigning a round, and labels for their choices."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ VISIBILITIES: Final[Mapping[Visibility, LazyMessage]] = {
 
 
 class SignForm(StepUpForm):
-    """A member's decision with its consents; the hidden fields say what was on the screen."""
+    """A member's decision and consents. Hidden fields hold the digests of the displayed content."""
 
     permission = Permission.signoff_place
 
@@ -97,7 +97,7 @@ class SignForm(StepUpForm):
 
     @property
     def shown(self) -> DisplayedDigests:
-        """The digests of what was on the screen."""
+        """The digests of the displayed content."""
         return DisplayedDigests(
             self.revision.data or "",
             self.submission.data or None,
@@ -107,11 +107,11 @@ class SignForm(StepUpForm):
 
     @property
     def about(self) -> str:
-        """The round, and all that was on the screen."""
+        """The step-up binding: the round and the displayed digests."""
         return about(self.parts[0] or "", self.shown)
 
     def fill(self, content: Mapping[str, Any]) -> None:
-        """Enter an answer that was prepared (`preparing.content`)."""
+        """Populate the form from a prepared answer (see `serialize_answer`)."""
         consents, objection = content["consents"] or {}, content["reservation"] or {}
         self.decision.data, self.reason.data = content["decision"], content["reason"]
         self.section.data, self.reservation.data = objection.get("section_id"), objection.get("text", "")
@@ -120,7 +120,7 @@ class SignForm(StepUpForm):
         self.naming.data, self.listing.data = consents.get("naming"), consents.get("listing")
 
     def answer(self) -> dict[str, Any]:
-        """The answer as entered, as `service.sign` and `service.prepare` take it."""
+        """Return the keyword arguments for `submit_signoff` and `prepare_answer`."""
         return {
             "decision": self.decision.data or "",
             "shown": self.shown,
@@ -130,12 +130,12 @@ class SignForm(StepUpForm):
         }
 
     def take_back(self) -> None:
-        """Clear what was consented to: it was about something else than what is shown now."""
+        """Clear the consents, because they were given for content that has since changed."""
         self.text.data = self.mandate.data = self.corrections.data = False
         self.naming.data = self.listing.data = None
 
     def given(self) -> dict[str, Any]:
-        """The consents as entered."""
+        """Return the consents as entered."""
         return {
             "text": self.text.data,
             "mandate": self.mandate.data,
@@ -146,7 +146,7 @@ class SignForm(StepUpForm):
 
 
 class WithdrawForm(StepUpForm):
-    """Taking the answer back; ``shown`` is what the page said that this does."""
+    """Withdrawal of an answer. ``shown`` is the `WithdrawalEffect` that the page described."""
 
     permission = Permission.signoff_withdraw
 
@@ -156,12 +156,12 @@ class WithdrawForm(StepUpForm):
 
     @property
     def about(self) -> str:
-        """The round, and what the page said that withdrawing does."""
+        """The step-up binding: the round and the displayed effect of withdrawing."""
         return step_up_binding(*self.parts, self.shown.data or "")
 
 
 class LiftForm(StepUpForm):
-    """Lifting a reservation."""
+    """Confirmation that a member lifts its reservation."""
 
     permission = Permission.reservation_lift
 
@@ -169,7 +169,7 @@ class LiftForm(StepUpForm):
 
     @property
     def about(self) -> str:
-        """The reservation with its answer as it was on the screen."""
+        """The step-up binding: the reservation and the displayed answer to it."""
         return step_up_binding(*self.parts, self.shown.data or "")
 
 
@@ -180,13 +180,13 @@ class AnswerForm(Form):
 
 
 class CancelForm(Form):
-    """Why a vote is cancelled."""
+    """The reason for cancelling a round."""
 
     reason = TextAreaField(_l("Reason, for the members"), validators=[InputRequired(), Length(max=2_000)])
 
 
 class ExtendForm(Form):
-    """A later deadline, and why; ``shown`` is the deadline that was on the screen."""
+    """A later deadline and the reason for it. ``shown`` is the deadline that was displayed."""
 
     deadline = DateTimeLocalField(
         _l("New deadline"),
@@ -207,12 +207,12 @@ class CountersignForm(StepUpForm):
 
     @property
     def about(self) -> str:
-        """The round, and the text and the frame that were on the screen."""
+        """The step-up binding: the round and the displayed text and frame."""
         return step_up_binding(*self.parts, self.revision.data or "", self.frame.data or "")
 
 
 class RefuseForm(StepUpForm):
-    """An officer sends the letter back."""
+    """An officer's reason for returning the letter to drafting."""
 
     permission = Permission.countersignature_refuse
 

@@ -1,4 +1,4 @@
-"""Forms in which staff records what a company said outside the portal."""
+"""Forms with which staff record and confirm offline answers."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from portal.web.jinja.filters import reader_zone
 
 
 class HeardForm(Form):
-    """What the company said, who said it, and what shows it. The hidden fields say what it is about."""
+    """An offline answer with its source and evidence. Hidden fields hold the displayed digests."""
 
     revision = HiddenField()
     submission = HiddenField()
@@ -98,7 +98,7 @@ class HeardForm(Form):
 
     @property
     def entered(self) -> dict[str, Any]:
-        """What was entered, as `recording.enter` takes it, but for the files."""
+        """The keyword arguments for `record_offline_answer`, except the files."""
         at = self.at.data.replace(tzinfo=reader_zone()).astimezone(UTC)
         return {
             "heard": Heard(self.name.data or "", self.office.data or "", self.channel.data or "", at),
@@ -119,7 +119,7 @@ class HeardForm(Form):
 
 
 class ConfirmForm(StepUpForm):
-    """A second one of the staff has looked at the evidence."""
+    """A second staff user's confirmation that the evidence supports the answer."""
 
     permission = Permission.answer_confirm
 
@@ -127,7 +127,7 @@ class ConfirmForm(StepUpForm):
 
 
 class SendBackForm(Form):
-    """Why an answer that was entered is not confirmed."""
+    """The reason for rejecting an offline answer."""
 
     shown = HiddenField()
     reason = TextAreaField(_l("Why it is not confirmed"), [InputRequired(), Length(max=2_000)])

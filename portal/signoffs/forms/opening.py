@@ -1,4 +1,4 @@
-"""The form on which the conditions of a vote are set."""
+"""The form for opening a round."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ PRESETS: Final[Mapping[str, LazyMessage]] = {
     "unanimity": msg("Unanimity"),
     "each category": msg("Majority, and each category"),
 }
-"""The buttons with which a rule begins."""
+"""Labels for the quorum rule presets."""
 KINDS: Final[Mapping[str, LazyMessage]] = {
     "share": msg("A share of the members"),
     "count": msg("A number of approvals"),
@@ -37,14 +37,14 @@ KINDS: Final[Mapping[str, LazyMessage]] = {
     "all": msg("A group of which all hold"),
     "any": msg("A group of which one holds"),
 }
-"""What a condition can be, as the editor calls it."""
+"""Labels for the kinds of condition in the rule editor."""
 
 
 class RoundForm(Form):
-    """How a vote is held. The rule's conditions are fields of their own (`portal.signoffs.quorum.builder`).
+    """A round's settings. `portal.signoffs.quorum.builder` handles the fields of the rule's conditions.
 
-    The hidden fields say what was on the screen (`portal.signoffs.rounds.preview.Seen`); ``members`` the lines of
-    the roll, each with the beginning of its digest, so that the page can point at those that changed.
+    Hidden fields hold the displayed digests (`OpeningDigests`). ``members`` holds a short digest of each roll
+    entry, so that the page can highlight those that changed.
     """
 
     revision = HiddenField()
@@ -90,12 +90,12 @@ class RoundForm(Form):
 
     @property
     def seen(self) -> Seen:
-        """The digests of what was on the screen."""
+        """The digests of the displayed content."""
         return Seen(**{name: self[name].data or "" for name in Seen.__dataclass_fields__})
 
     @property
     def chosen(self) -> Terms:
-        """The terms as entered; the deadline is typed in the reader's time zone."""
+        """The terms as entered. The deadline is interpreted in the user's time zone."""
         local: datetime = self.deadline.data
         return Terms(
             local.replace(tzinfo=local.tzinfo or reader_zone()).astimezone(UTC),
@@ -104,19 +104,20 @@ class RoundForm(Form):
         )
 
     def show_members(self, digests: Mapping[str, str]) -> set[str]:
-        """Put the lines (digests by member id) into ``members``; the ids of those that have changed.
+        """Store the roll's digests (by member id) in ``members`` and return the ids that changed.
 
-        Who is not on the roll any more is among them.
+        Members that were added or removed count as changed.
         """
-        now = {f"{member_id}:{digest[7:19]}" for member_id, digest in digests.items()}
-        was = set((self.members.data or "").split())
-        self.members.data = " ".join(sorted(now))
-        return {one.partition(":")[0] for one in was ^ now} if was else set()
+        current = {f"{member_id}:{digest[7:19]}" for member_id, digest in digests.items()}
+        previous = set((self.members.data or "").split())
+        self.members.data = " ".join(sorted(current))
+        return {entry.partition(":")[0] for entry in previous ^ current} if previous else set()
 
     def take_json(self) -> Part | None:
-        """The conditions of the rule given as JSON, which also sets how abstentions and reservations count.
+        """Parse and clear the JSON rule field, returning its conditions, or None if it is empty.
 
-        None where there is none. Raises `ValidationError`; then the text stays in its field.
+        Also sets the abstention and reservation fields. Raises `ValidationError`, leaving the text in its
+        field.
         """
         if not (self.own.data or "").strip():
             return None
