@@ -1,4 +1,4 @@
-"""Who is told of an answer that staff recorded: a second one of the staff, then the company itself."""
+"""Emails about offline answers, to staff and to the member concerned."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from portal.signoffs.dto import RoundView, SignoffView
 
 
 def to_confirm(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
-    """The other case managers: an answer waits for one of them."""
+    """Ask the other case managers to confirm an offline answer."""
     for seat in members.live_seats(session, None, Role.case_manager):
         if seat.person_id != act.person_id:
             _to_seat(
@@ -31,7 +31,7 @@ def to_confirm(session: Session, act: Actor, *, round_: RoundView, heard_id: str
 
 
 def returned(session: Session, act: Actor, *, round_: RoundView, heard_id: str, to: str, reason: str) -> None:
-    """Whoever entered it, unless it is taken back by the same person."""
+    """Notify the author of an offline answer that it was rejected, unless they rejected it themselves."""
     for seat in members.live_seats(session, None):
         if seat.person_id == to != act.person_id:
             context = {**_about(round_), "heard_id": heard_id, "reason": reason}
@@ -41,9 +41,9 @@ def returned(session: Session, act: Actor, *, round_: RoundView, heard_id: str, 
 def recorded(
     session: Session, act: Actor, *, round_: RoundView, heard: Mapping[str, str], signoff: SignoffView
 ) -> None:
-    """The company's signatories and managers, in their languages; where it has none now, its contact address.
+    """Notify the member's signatories and managers or, if it has none, its contact email address.
 
-    Raises `Conflict` where there is nobody to tell: nothing is recorded in anybody's name behind their back.
+    Raises `Conflict` if there is no recipient: an answer is never recorded without the member being notified.
     """
     context = {
         **_about(round_),

@@ -1,10 +1,10 @@
-"""Staff records what a company said outside the portal; a second one of the staff confirms it. Use cases.
+"""Record, confirm and reject answers that members give outside the portal.
 
-What is entered counts for nothing until another person has looked at the evidence. It is about the text,
-the frame, the consents and the works list of the moment at which it was entered: where one of them has
-moved, it is not confirmed. What the company's own signatory has answered here is never replaced by what
-staff heard: a word given with two factors outweighs one that somebody else wrote down. The signatory
-replaces what was recorded by answering, or takes it back, as any answer of the company's.
+An offline answer does not count until a second staff user has reviewed its evidence. It is bound to the text,
+frame, consent wording and works submission at the time of entry, and cannot be confirmed if any has changed.
+
+It never replaces an answer that the member's signatory gave in the portal, because an authenticated answer
+outweighs a second-hand one. The signatory can replace or withdraw an offline answer like any other.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ from portal.signoffs.receipts.document import DisplayedDigests, instant
 from portal.signoffs.seat_check import is_same_person, require_live_seat
 
 RECORDED: Final = "signoffs:act:recorded"
-"""The log's entry that an act was recorded by staff; it stands beside the one of any act."""
+"""Kind of the audit log entry that is written, in addition to the usual one, for an offline sign-off."""
 OWN_ANSWER: Final = msg(
     "The company’s own signatory has answered here. Only the company changes or withdraws that answer."
 )
@@ -64,9 +64,9 @@ OWN_ANSWER: Final = msg(
 
 @dataclass(frozen=True)
 class HeardView:
-    """An answer that staff entered. ``content`` as `preparing.content`; ``files`` with name, size and digest.
+    """An offline answer. ``content`` is from `serialize_answer`; ``files`` have a name, size and digest.
 
-    ``state``: *waiting* for a second one of the staff, *confirmed* or *returned*.
+    ``state`` is ``waiting`` (for confirmation), ``confirmed`` or ``returned``.
     """
 
     id: str
@@ -88,12 +88,12 @@ class HeardView:
 
     @property
     def digest(self) -> str:
-        """Of all that whoever confirms has looked at."""
-        shown = [dict(one) for one in self.files]
-        return digest_of([self.id, dict(self.heard), dict(self.content), dict(self.shown), shown])
+        """The digest of everything that the confirming user reviews."""
+        files = [dict(file) for file in self.files]
+        return digest_of([self.id, dict(self.heard), dict(self.content), dict(self.shown), files])
 
 
-# --- entering ---------------------------------------------------------------------------------------
+# --- Recording ---
 
 
 def enter(
@@ -112,30 +112,30 @@ def enter(
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
 ) -> HeardView:
-    """Write down what a company said; it waits for a second one of the staff, who is told.
+    """Record an offline answer and ask other staff to confirm it.
 
-    The same *key* again gives the same. Raises `NotFound` for who is not on the roll, `Stale` where what was
-    *shown* has moved, `Conflict` where the company has answered itself, or another entry waits, `ValidationError` for
-    what is missing: of the decision, of who said it when and how, or of the evidence.
+    *key* is an idempotency key. Raises `NotFound` if the member is not on the roll, `StaleDataError` if the
+    content in *shown* has changed, `Conflict` if the member has answered directly or another offline answer
+    is pending, and `ValidationError` if the decision, source or evidence is incomplete.
     """
     require_permission(act, Permission.answer_record)
     row = db.lock(session, Round, round_id)
     line = session.get(RollEntry, (round_id, member_id))
     if line is None:
         raise NotFound(msg("This company is not on the roll of this vote."))
-    again = session.scalar(
+    existing = session.scalar(
         sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)
     )
-    if again is not None:
-        return _view(session, again)
+    if existing is not None:
+        return _view(session, existing)
     _require_apart(session, act, member_id, heard.name)
     view = tally.round_view(session, row)
     require_open(view, act)
     require_current(view, submission_now(session, view.campaign_id, member_id), shown)
     _require_nothing_newer(session, round_id, member_id, heard.at)
-    if any(one.state == "waiting" for one in _views(session, round_id, member_id)):
+    if any(answer.state == "waiting" for answer in _views(session, round_id, member_id)):
         raise Conflict(msg("An answer of this company waits already. Have it confirmed or sent back first."))
-    says = _content(
+    content = _content(
         session,
         act,
         view=view,
@@ -152,9 +152,9 @@ def enter(
         member_id=member_id,
         key=key,
         heard=_said(heard),
-        content=says,
+        content=content,
         shown=shown.as_json(),
-        files=[_kept(one, files) for one in uploads],
+        files=[_kept(upload, files) for upload in uploads],
         person_id=act.person_id,
         person_name=act.person_name,
         at=act.at,
@@ -178,19 +178,24 @@ def _content(
     reason: str,
     reservation: Mapping[str, str] | None,
 ) -> dict[str, Any]:
-    """What the answer says (`preparing.content`). Raises `ValidationError` with all that is missing at once."""
+    """Validate the answer and return it as from `serialize_answer`.
+
+    Raises a single `ValidationError` with all the problems.
+    """
     problems = [
         *heard_problems(heard, opened_at=view.opened_at, now=act.at),
-        *evidence_problems([(one.name, one.data) for one in uploads]),
+        *evidence_problems([(upload.name, upload.data) for upload in uploads]),
     ]
     try:
         chosen = decision_of(decision)
-        given, objection = contents_of(session, view, chosen, as_said(consents or {}), reason, reservation)
+        parsed_consents, objection = contents_of(
+            session, view, chosen, as_said(consents or {}), reason, reservation
+        )
     except ValidationError as error:
         raise ValidationError([*error.problems, *problems]) from error
     if problems:
         raise ValidationError(problems)
-    return preparation.content(chosen, given, reason, objection)
+    return preparation.content(chosen, parsed_consents, reason, objection)
 
 
 def _said(heard: Heard) -> dict[str, str]:
@@ -202,20 +207,20 @@ def _said(heard: Heard) -> dict[str, str]:
     }
 
 
-def _kept(one: members.Upload, files: Files) -> dict[str, Any]:
-    """What is known of a file; its bytes are in the store before a row names them."""
-    kind = evidence_type(one.data)
-    assert kind is not None  # evidence_problems
+def _kept(upload: members.Upload, files: Files) -> dict[str, Any]:
+    """Store an evidence file and return its metadata. The bytes are stored before any row refers to them."""
+    kind = evidence_type(upload.data)
+    assert kind is not None  # Checked by validate_evidence_files.
     return {
-        "name": evidence_name(one.name, kind),
+        "name": evidence_name(upload.name, kind),
         "media_type": kind,
-        "size": len(one.data),
-        "sha256": files.put(one.data),
+        "size": len(upload.data),
+        "sha256": files.put(upload.data),
     }
 
 
 def _require_apart(session: Session, act: Actor, member_id: str, said_by: str) -> None:
-    """Nobody records or confirms for a company at which they have a seat, nor their own word."""
+    """Raise `Forbidden` if the actor has a seat at the member or is the person who gave the answer."""
     if any(seat.person_id == act.person_id for seat in members.live_seats(session, member_id)):
         raise Forbidden(
             msg("You have a seat at this company. Somebody else of the staff records its answer.")
@@ -225,7 +230,7 @@ def _require_apart(session: Session, act: Actor, member_id: str, said_by: str) -
 
 
 def _require_nothing_newer(session: Session, round_id: str, member_id: str, said_at: datetime) -> None:
-    """Stop where the company has answered here itself, or has said something else since."""
+    """Raise `Conflict` if the member has answered directly or has given a later answer."""
     acts = tally.history(session, round_id, member_id)
     if not acts:
         return
@@ -240,19 +245,20 @@ def _said_at(last: SignoffView) -> datetime:
     return last.at if last.recorded is None else datetime.fromisoformat(last.recorded["said_at"])
 
 
-# --- deciding ---------------------------------------------------------------------------------------
+# --- Confirmation ---
 
 
 def confirm(session: Session, act: Actor, *, heard_id: str, shown: str) -> ReceiptView:
-    """A second one of the staff has looked at the evidence: the answer is placed, and the company is told.
+    """Confirm an offline answer, create its sign-off and notify the member.
 
-    *shown* is the digest (`HeardView.digest`) of what was on the screen. Pressed again it gives the same
-    receipt. Raises `Forbidden` for whoever entered it, also by another seat or account of that name; `Stale`
-    where text, frame, consents or works list have moved since it was entered; `Conflict` where the vote is
-    over, the answer was sent back, or the company has answered itself meanwhile.
+    *shown* is the `OfflineAnswerView.digest` that was displayed. Repeating the call returns the same receipt.
+
+    Raises `Forbidden` for the user who entered it, including another seat or account with the same name;
+    `StaleDataError` if the text, frame, consent wording or works submission has changed since entry; and
+    `Conflict` if the round has ended, the answer was rejected or the member has since answered directly.
     """
     require_permission(act, Permission.answer_confirm, about=step_up_binding(heard_id, shown))
-    row, found, view = _locked(session, heard_id, shown)
+    row, answer, view = _locked(session, heard_id, shown)
     if view.state == "returned":
         raise Conflict(msg("This answer was sent back. Enter it anew."))
     if view.signoff_id is not None:
@@ -262,20 +268,20 @@ def confirm(session: Session, act: Actor, *, heard_id: str, shown: str) -> Recei
     round_ = tally.round_view(session, row)
     require_open(round_, act)
     submission = submission_now(session, round_.campaign_id, view.member_id)
-    require_current(round_, submission, DisplayedDigests(**found.shown))
+    require_current(round_, submission, DisplayedDigests(**answer.shown))
     _require_nothing_newer(session, row.id, view.member_id, datetime.fromisoformat(view.heard["at"]))
     placed = _place(session, act, round_, view, submission)
     _decide(session, act, view, signoff_id=placed.signoff.id)
-    told = {"round": row.id, "act": placed.signoff.digest}
-    log.append(session, act, RECORDED, placed.signoff.id, told)
+    payload = {"round": row.id, "act": placed.signoff.digest}
+    log.append(session, act, RECORDED, placed.signoff.id, payload)
     emails.recorded(session, act, round_=round_, heard=view.heard, signoff=placed.signoff)
     return placed
 
 
 def send_back(session: Session, act: Actor, *, heard_id: str, shown: str, reason: str) -> HeardView:
-    """The evidence does not show it, or it was entered wrongly; whoever entered it may take it back too."""
+    """Reject a pending offline answer, with a reason. The user who entered it may also do this."""
     require_permission(act, Permission.answer_record)
-    _row, found, view = _locked(session, heard_id, shown)
+    _row, answer, view = _locked(session, heard_id, shown)
     if view.state != "waiting":
         raise Conflict(msg("This answer has been decided on already."))
     if not reason.strip():
@@ -284,26 +290,26 @@ def send_back(session: Session, act: Actor, *, heard_id: str, shown: str, reason
         raise ValidationError([FieldError("reason", msg("At most %(n)s characters.", n=MAX_REASON))])
     _decide(session, act, view, reason=reason.strip())
     log.append(session, act, "signoffs:answer:returned", heard_id, {"round": view.round_id})
-    decided = _view(session, found)
+    decided = _view(session, answer)
     round_ = tally.round_view(session, session.get_one(Round, view.round_id))
     emails.returned(session, act, round_=round_, heard_id=heard_id, to=view.person_id, reason=decided.reason)
     return decided
 
 
 def _locked(session: Session, heard_id: str, shown: str) -> tuple[Round, OfflineAnswer, HeardView]:
-    """The entry as it stands, under the lock of its round (the row that decides)."""
-    found = session.get(OfflineAnswer, heard_id)
-    if found is None:
+    """Lock the answer's round and load the answer. Raises `Conflict` if its digest is not *shown*."""
+    answer = session.get(OfflineAnswer, heard_id)
+    if answer is None:
         raise NotFound
-    row = db.lock(session, Round, found.round_id)
-    view = _view(session, found)
+    row = db.lock(session, Round, answer.round_id)
+    view = _view(session, answer)
     if shown != view.digest:
         raise Conflict(msg("This is not the answer that was on your screen. Load the page again."))
-    return row, found, view
+    return row, answer, view
 
 
 def _require_another(session: Session, act: Actor, view: HeardView) -> None:
-    """Two people, and not one with two seats or two accounts."""
+    """Enforce the two-person rule, treating accounts with the same name as one person."""
     if is_same_person(act, view.person_id, view.person_name):
         raise Forbidden(msg("Whoever enters an answer does not confirm it. Ask a colleague."))
     _require_apart(session, act, view.member_id, view.heard["name"])
@@ -314,16 +320,16 @@ def _place(
 ) -> ReceiptView:
     line = session.get_one(RollEntry, (round_.id, view.member_id))
     key = f"heard-{view.id}"
-    says = view.content
+    content = view.content
     return placed_by(session, line, key) or place(
         session,
         act,
         view=round_,
         line=line,
-        decision=Decision(says["decision"]),
-        given=from_json(says["consents"]),
-        reason=says["reason"],
-        objection=says["reservation"],
+        decision=Decision(content["decision"]),
+        given=from_json(content["consents"]),
+        reason=content["reason"],
+        objection=content["reservation"],
         submission=submission,
         key=key,
         authority=None,
@@ -332,7 +338,7 @@ def _place(
 
 
 def _recorded(act: Actor, view: HeardView) -> dict[str, Any]:
-    """What the act's evidence says of how it came about: who said it, who entered and who confirmed it."""
+    """Return the provenance for the sign-off's evidence: who gave, entered and confirmed the answer."""
     return {
         "id": view.id,
         "channel": view.heard["channel"],
@@ -340,7 +346,7 @@ def _recorded(act: Actor, view: HeardView) -> dict[str, Any]:
         "said_at": view.heard["at"],
         "entered": {"person": {"id": view.person_id, "name": view.person_name}, "at": instant(view.at)},
         "confirmed": {"person": {"id": act.person_id, "name": act.person_name}, "at": instant(act.at)},
-        "files": [one["sha256"] for one in view.files],
+        "files": [file["sha256"] for file in view.files],
     }
 
 
@@ -360,18 +366,18 @@ def _decide(
     session.flush()
 
 
-# --- reading ----------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def of_round(session: Session, act: Actor, *, round_id: str) -> tuple[HeardView, ...]:
-    """What staff entered in a vote, oldest first; nothing for who may not read it."""
+    """Return a round's offline answers, oldest first, or none if the actor may not read them."""
     if not (act.is_staff and act.may(Permission.heard_read)):
         return ()
     return _views(session, round_id)
 
 
 def get(session: Session, act: Actor, *, heard_id: str) -> HeardView:
-    """One entry: any for the secretariat and the auditor, for a company what was recorded in its name."""
+    """Return an offline answer. A member can read only its own confirmed ones."""
     require_permission(act, Permission.heard_read)
     row = session.get(OfflineAnswer, heard_id)
     if row is None:
@@ -385,11 +391,11 @@ def get(session: Session, act: Actor, *, heard_id: str) -> HeardView:
 def evidence(
     session: Session, act: Actor, *, heard_id: str, number: int, files: Files
 ) -> tuple[Mapping[str, Any], bytes]:
-    """A file that shows what was said, with its bytes; *number* counts from 1."""
-    found = get(session, act, heard_id=heard_id).files
-    if not 1 <= number <= len(found):
+    """Return the metadata and bytes of an evidence file. *number* starts at 1."""
+    evidence_files = get(session, act, heard_id=heard_id).files
+    if not 1 <= number <= len(evidence_files):
         raise NotFound
-    return found[number - 1], files.get(found[number - 1]["sha256"])
+    return evidence_files[number - 1], files.get(evidence_files[number - 1]["sha256"])
 
 
 @db.cached_query
@@ -420,14 +426,14 @@ def _view(session: Session, row: OfflineAnswer) -> HeardView:
         None,
         "",
     )
-    end = session.get(HeardOutcome, row.id)
-    if end is None:
+    outcome = session.get(HeardOutcome, row.id)
+    if outcome is None:
         return view
     return replace(
         view,
-        state="returned" if end.signoff_id is None else "confirmed",
-        signoff_id=end.signoff_id,
-        decided_by=end.person_name,
-        decided_at=end.at,
-        reason=end.reason,
+        state="returned" if outcome.signoff_id is None else "confirmed",
+        signoff_id=outcome.signoff_id,
+        decided_by=outcome.person_name,
+        decided_at=outcome.at,
+        reason=outcome.reason,
     )

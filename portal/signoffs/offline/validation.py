@@ -1,6 +1,6 @@
-"""What a company said by telephone, on paper or by mail: what staff has to write down of it. Pure.
+"""Validate the source, consents and evidence files of an offline answer.
 
-Nothing is assumed. What was not said is not consented to, and of the choices the narrowest is taken.
+Consent is never assumed: anything that the member did not state defaults to the most restrictive choice.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from portal.members.authority_rules import MAX_BYTES, MAX_FILES, kept_name, medi
 from portal.signoffs.consents import Listing, Naming
 
 MAX_NAME: Final = 200
-"""Characters of a name, or of an office held."""
+"""Maximum length of a name or job title, in characters."""
 _LAYOUT: Final = frozenset("\t\n\f\r\x1b")
-"""Control characters that texts and mails have; ESC begins Japanese characters in ISO-2022-JP."""
+"""Control characters allowed in text and email files. ISO-2022-JP uses ESC to switch to Japanese."""
 
 
 class Channel(StrEnum):
-    """By which way the company said it."""
+    """The channel through which the member answered."""
 
     telephone = "telephone"
     paper = "paper"
@@ -42,7 +42,7 @@ CHANNEL_WORDS: Final[Mapping[Channel, LazyMessage]] = {
 
 @dataclass(frozen=True)
 class Heard:
-    """Who said it in the company's name (name, office held), by which way, when (UTC)."""
+    """Who answered for the member (name and job title), through which channel, and when (UTC)."""
 
     name: str
     office: str
@@ -51,7 +51,7 @@ class Heard:
 
 
 def heard_problems(heard: Heard, *, opened_at: datetime, now: datetime) -> Iterator[FieldError]:
-    """What is missing or cannot be: nobody answers a vote before it opens, or later than now."""
+    """Yield errors for missing details and for a time before the round opened or in the future."""
     for field, text, sentence in (
         ("name", heard.name, msg("Say who spoke for the company.")),
         ("office", heard.office, msg("Say which office this person holds in the company.")),
@@ -62,7 +62,7 @@ def heard_problems(heard: Heard, *, opened_at: datetime, now: datetime) -> Itera
             yield FieldError(field, msg("At most %(n)s characters.", n=MAX_NAME))
     if heard.channel not in set(Channel):
         yield FieldError("channel", msg("Say by which way the company answered."))
-    # Whoever enters it knows the minute, and the vote may have opened within it.
+    # The time is entered to the minute, and the round may have opened during that minute.
     if heard.at < opened_at.replace(second=0, microsecond=0):
         yield FieldError(
             "at", msg("This was before the vote opened: the company cannot have meant this text.")
@@ -72,7 +72,7 @@ def heard_problems(heard: Heard, *, opened_at: datetime, now: datetime) -> Itera
 
 
 def as_said(consents: Mapping[str, Any]) -> dict[str, Any]:
-    """The consents of an approval as the company said them; what it did not say is not given."""
+    """Return an approval's consents, using the most restrictive choice for any that were not stated."""
     return {
         "text": consents.get("text") is True,
         "mandate": consents.get("mandate") is True,
@@ -83,7 +83,7 @@ def as_said(consents: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def evidence_problems(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError]:
-    """What is wrong with the files (name, bytes) that show what was said; one at least is needed."""
+    """Yield errors for the evidence files, given as (name, bytes). At least one is required."""
     if not files:
         yield FieldError("files", msg("Add what shows it: the scan, the note of the call, or the mail."))
     if len(files) > MAX_FILES:
@@ -100,20 +100,20 @@ def evidence_problems(files: Sequence[tuple[str, bytes]]) -> Iterator[FieldError
 
 
 def evidence_type(data: bytes) -> str | None:
-    """What the bytes are, whatever the file is called: a picture, a PDF, or text (a mail is text)."""
-    found = media_type(data)
-    if found is not None:
-        return found
+    """Detect the media type from the content: image, PDF or plain text (including email), else None."""
+    detected = media_type(data)
+    if detected is not None:
+        return detected
     try:
         text = data.decode("utf-8")
     except UnicodeDecodeError:
         return None
-    is_text = all(one >= " " or one in _LAYOUT for one in text) and not text.startswith("%PDF-")
+    is_text = all(char >= " " or char in _LAYOUT for char in text) and not text.startswith("%PDF-")
     return "text/plain" if is_text else None
 
 
 def evidence_name(name: str, kind: str) -> str:
-    """The name a file is downloaded under, with the ending of what it is."""
+    """Return a download filename whose extension matches the media type *kind*."""
     if kind != "text/plain":
         return kept_name(name, kind)
     ending = ".eml" if name.casefold().endswith(".eml") else ".txt"
