@@ -1,9 +1,11 @@
-"""A quorum rule while it is put together: a tree of conditions as the fields of a form hold it. Pure.
+"""Edit a quorum rule as a tree of conditions stored in form fields.
 
-The form works without a script, so the tree lives in the names of its fields: ``rule`` is the whole, an
-"all" or "any"; ``rule.2`` its second condition, ``rule.2.1`` the first one in that; after the last dot
-stands the field, as in ``rule.2.1.at_least``. Nothing that somebody typed is lost, right or wrong: only
-`as_rule` asks whether it makes sense, and `errors` leads each complaint back to its field.
+The form works without JavaScript, so field names encode the tree. ``rule`` is the root, an "all" or "any"
+group; ``rule.2`` is its second condition and ``rule.2.1`` the first condition inside that. The last component
+names the field, as in ``rule.2.1.at_least``.
+
+Input is preserved even if invalid. Only `tree_to_rule` validates it, and `map_rule_errors` maps each error
+back to its field.
 """
 
 from __future__ import annotations
@@ -28,15 +30,15 @@ NEW: Final[Mapping[str, Mapping[str, str]]] = {
     "declines_at_most": {"at_most": "0"},
     "works_at_least": {"at_least": "1"},
 }
-"""What a new condition of each kind begins with; its keys are all fields of the kind that hold one text."""
+"""Initial values for each kind of condition. The keys are all of that kind's single-valued fields."""
 
 Given = Mapping[str, Sequence[str]]
-"""The fields of a form that was sent: all values by name."""
+"""Submitted form data: all values by field name."""
 
 
 @dataclass(frozen=True)
 class Part:
-    """A condition as typed, or a group of them (``kind`` all or any)."""
+    """An unvalidated condition, or a group of conditions if ``kind`` is "all" or "any"."""
 
     kind: str
     typed: Mapping[str, str] = field(default_factory=dict)
@@ -49,7 +51,7 @@ class Part:
 
 
 def read(given: Given, path: str = ROOT, depth: int = 1) -> Part | None:
-    """The tree in a form's fields; None where there is none. What a form of ours cannot send is left out."""
+    """Parse the tree from form data, or return None. Data that the form cannot produce is ignored."""
     kind = _one(given, f"{path}.kind")
     if kind in NEW:
         typed = {name: _one(given, f"{path}.{name}") for name in NEW[kind]}
@@ -65,7 +67,7 @@ def _one(given: Given, name: str) -> str:
 
 
 def from_rule(condition: Json) -> Part:
-    """The tree of a parsed condition; around a single one lies an "all"."""
+    """Convert a parsed condition to a tree, wrapping a single condition in an "all" group."""
     part = _from(condition)
     return part if part.is_group else Part("all", parts=(part,))
 
@@ -73,7 +75,7 @@ def from_rule(condition: Json) -> Part:
 def _from(condition: Json) -> Part:
     kind = condition["kind"]
     if kind in GROUPS:
-        return Part(kind, parts=tuple(_from(one) for one in condition["of"]))
+        return Part(kind, parts=tuple(_from(child) for child in condition["of"]))
     if kind == "must_include":
         return Part(kind, members=tuple(condition["members"]))
     if kind == "share":
@@ -86,21 +88,24 @@ def _from(condition: Json) -> Part:
 
 
 def preset(name: str, categories: Iterable[str]) -> Part:
-    """The tree of a preset of `rules.PRESETS`, or of "each category"; two thirds for any other name."""
+    """Return the tree for "each category" or a name in `RULE_PRESETS`, defaulting to two thirds."""
     if name == "each category":
         return from_rule(per_category(categories))
     return from_rule(PRESETS.get(name, PRESETS["two thirds"]))
 
 
-# --- adding, removing, grouping -------------------------------------------------------------------
+# --- Editing ---
 
 
 def changed(root: Part, do: str, kind: str = "", category: str = "") -> Part:
-    """The tree after a button: *do* is a verb and the path it is about, as in ``remove rule.2``.
+    """Return the tree after an edit. *do* is a verb and a path, such as ``remove rule.2``.
 
-    ``add`` puts a new condition of *kind* (or a group, with one count in it) at the end of a group; ``group``
-    puts a condition into a group of its own; ``loosen`` takes a group's conditions out of it; ``remove``
-    takes a condition or group away. Anything else leaves the tree as it is.
+    - ``add`` appends a new condition of *kind* to a group. A new group starts with one count condition.
+    - ``group`` wraps a condition in a new group.
+    - ``loosen`` replaces a group with its conditions.
+    - ``remove`` deletes a condition or group.
+
+    Any other command leaves the tree unchanged.
     """
     verb, _, path = do.partition(" ")
     if not re.fullmatch(r"rule(\.\d{1,3})*", path):
@@ -123,7 +128,7 @@ def _longer(group: Part, new: Part) -> Part:
 
 
 def _at(part: Part, steps: Sequence[int], do: Callable[[Part], tuple[Part, ...]]) -> tuple[Part, ...]:
-    """*part*, with what *do* makes of the part that *steps* lead to in its place."""
+    """Return *part* with the node at path *steps* replaced by the nodes that *do* returns for it."""
     if not steps:
         return do(part)
     step = steps[0]
@@ -141,13 +146,14 @@ def _new(kind: str, category: str) -> Part | None:
     return Part(kind, {**NEW[kind], **({"category": category} if kind == "category_at_least" else {})})
 
 
-# --- as a rule ------------------------------------------------------------------------------------
+# --- Conversion to a rule ---
 
 
 def as_rule(root: Part, abstentions: str, reservations: str) -> dict[str, Any]:
-    """The parsed rule of what was typed. Raises `Invalid`, whose places `errors` understands.
+    """Validate the tree and return the parsed rule. Raises `ValidationError` (see `map_rule_errors`).
 
-    A group of one condition is that condition, so that a rule has one digest however it was put together.
+    Groups with a single condition are unwrapped, so that redundant grouping does not change the rule's
+    digest.
     """
     rule = parse_rule({"condition": _json(root), "abstentions": abstentions, "reservations": reservations})
     return {**rule, "condition": _simplest(rule["condition"])}
@@ -155,7 +161,7 @@ def as_rule(root: Part, abstentions: str, reservations: str) -> dict[str, Any]:
 
 def _json(part: Part) -> dict[str, Any]:
     if part.is_group:
-        return {"kind": part.kind, "of": [_json(one) for one in part.parts]}
+        return {"kind": part.kind, "of": [_json(child) for child in part.parts]}
     if part.kind == "must_include":
         return {"kind": part.kind, "members": list(part.members)}
     typed = {name: unicodedata.normalize("NFKC", text).strip() for name, text in part.typed.items()}
@@ -174,7 +180,7 @@ def _json(part: Part) -> dict[str, Any]:
 def _simplest(condition: dict[str, Any]) -> dict[str, Any]:
     if condition["kind"] not in GROUPS:
         return condition
-    parts = [_simplest(one) for one in condition["of"]]
+    parts = [_simplest(child) for child in condition["of"]]
     return parts[0] if len(parts) == 1 else {**condition, "of": parts}
 
 
@@ -182,14 +188,14 @@ _PLACE: Final = re.compile(r"condition((?:\.of\[\d+\])*)(?:\.(\w+))?")
 
 
 def errors(problems: Iterable[FieldError]) -> tuple[dict[str, LazyMessage], tuple[FieldError, ...]]:
-    """The complaints of `as_rule` by the name of their field, and those that are about no field."""
-    found: dict[str, LazyMessage] = {}
+    """Split the errors from `tree_to_rule` into messages by field name and errors without a field."""
+    by_field: dict[str, LazyMessage] = {}
     rest = []
-    for one in problems:
-        place = _PLACE.fullmatch(one.where) if isinstance(one.where, str) else None
-        if place is None or place[2] is None:
-            rest.append(one)
+    for error in problems:
+        match = _PLACE.fullmatch(error.where) if isinstance(error.where, str) else None
+        if match is None or match[2] is None:
+            rest.append(error)
             continue
-        path = ".".join([ROOT, *re.findall(r"\d+", place[1])])
-        found[f"{path}.{'at_least' if place[2] == 'more_than' else place[2]}"] = one.sentence
-    return found, tuple(rest)
+        path = ".".join([ROOT, *re.findall(r"\d+", match[1])])
+        by_field[f"{path}.{'at_least' if match[2] == 'more_than' else match[2]}"] = error.sentence
+    return by_field, tuple(rest)

@@ -1,4 +1,4 @@
-"""The quorum rule: data that says when a letter is carried, and what is missing in words. Pure.
+"""Evaluate a quorum rule against the votes and describe what is still missing.
 
 A rule is JSON::
 
@@ -7,11 +7,14 @@ A rule is JSON::
         {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"},
         {"kind": "category_at_least", "category": "music", "at_least": 1}]}}
 
-Meaning of the words. An *approval* is an approval; one with a reservation too, unless ``reservations``
-is ``hold``: then it is none until the reservation is lifted. ``abstentions``: ``ignored`` takes those
-who abstain out of the base of every share; ``against`` leaves them in it and counts them as declines.
-The base ``roll`` is everybody on the roll, ``answered`` those who decided. A share of nobody is not
-reached. Works are summed over the members who approve, so a work that two of them list counts twice.
+- An approval with a reservation counts as an approval. If ``reservations`` is ``hold``, it counts only once
+  the reservation is lifted.
+- If ``abstentions`` is ``ignored``, abstainers are excluded from the base of every share. If it is
+  ``against``, they stay in the base and count as declines.
+- The base ``roll`` is every member on the roll, and ``answered`` those that have answered. A share of an
+  empty base is never met.
+- Works are summed over the approving members, so a work listed by two of them counts twice.
+
 All arithmetic is exact.
 """
 
@@ -70,7 +73,7 @@ __all__ = [
 
 
 class VoteChoice(StrEnum):
-    """How a member stands in a round; a member that has not answered has none."""
+    """A member's vote in a round. A member that has not answered has none."""
 
     approve = "approve"
     reserve = "reserve"
@@ -81,7 +84,7 @@ class VoteChoice(StrEnum):
 
 @dataclass(frozen=True)
 class Voter:
-    """A line of the roll: what a rule may look at."""
+    """The attributes of a roll entry that a rule can use."""
 
     member_id: str
     category: str
@@ -92,9 +95,9 @@ class Voter:
 
 @dataclass(frozen=True)
 class Tally:
-    """How the roll stands. The parts after ``roll`` add up to it.
+    """Vote counts. The other fields add up to ``roll``.
 
-    ``held`` are approvals that do not count yet, because the rule holds those with a reservation.
+    ``held`` counts approvals with a reservation that the rule does not count yet.
     """
 
     roll: int
@@ -105,7 +108,7 @@ class Tally:
     unanswered: int
 
     def as_json(self) -> dict[str, int]:
-        """The record's tally; ``held`` appears where there are any."""
+        """Return the tally as stored in a letter's record. ``held`` is omitted if zero."""
         value = {
             "roll": self.roll,
             "approved": self.approved,
@@ -118,9 +121,10 @@ class Tally:
 
 @dataclass(frozen=True)
 class Condition:
-    """One condition as it stands: ``have`` and ``need`` in the unit of ``sentence``; ``missing`` if not met.
+    """The result of one condition. ``have`` and ``need`` use the unit of ``sentence``.
 
-    For ``declines_at_most`` *need* is the most that is allowed. ``parts`` are those of an all or any.
+    ``missing`` describes the shortfall if the condition is not met. For ``declines_at_most``, ``need`` is the
+    maximum allowed. ``parts`` holds the results within an "all" or "any" group.
     """
 
     kind: str
@@ -134,7 +138,7 @@ class Condition:
 
 @dataclass(frozen=True)
 class Verdict:
-    """Whether the quorum is reached, and why: the conditions, flat where the rule is a plain "all"."""
+    """Whether the quorum is met, with each condition's result. A top-level "all" is flattened."""
 
     reached: bool
     conditions: tuple[Condition, ...]
@@ -142,21 +146,21 @@ class Verdict:
 
     @property
     def word(self) -> str:
-        """The record's word."""
+        """The result as stored in a letter's record."""
         return "reached" if self.reached else "not reached"
 
     @property
     def missing(self) -> tuple[LazyMessage, ...]:
-        """One sentence for each condition that is not met."""
+        """A message for each condition that is not met."""
         return tuple(condition.missing for condition in self.conditions if condition.missing is not None)
 
 
-# --- counting -------------------------------------------------------------------------------------
+# --- Evaluation ---
 
 
 @dataclass(frozen=True)
 class _Count:
-    """The roll and the votes, sorted once."""
+    """The roll grouped by vote, computed once per evaluation."""
 
     rule: Json
     roll: tuple[Voter, ...]
@@ -164,10 +168,10 @@ class _Count:
 
     @cached_property
     def _by_voice(self) -> Mapping[VoteChoice | None, list[Voter]]:
-        found: dict[VoteChoice | None, list[Voter]] = defaultdict(list)
+        groups: dict[VoteChoice | None, list[Voter]] = defaultdict(list)
         for voter in self.roll:
-            found[self.votes.get(voter.member_id)].append(voter)
-        return found
+            groups[self.votes.get(voter.member_id)].append(voter)
+        return groups
 
     def voters(self, *voices: VoteChoice | None) -> tuple[Voter, ...]:
         return tuple(chain.from_iterable(self._by_voice[voice] for voice in voices))
@@ -213,9 +217,9 @@ class _Count:
 
 
 def evaluate(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Verdict:
-    """Whether the parsed *rule* is reached by *votes* (member id to voice), and what is missing.
+    """Evaluate a parsed *rule* against *votes*, which is keyed by member id.
 
-    The order of the roll and of the votes plays no part; votes of others than the roll's are not counted.
+    The order of the roll and votes does not matter. Votes from members that are not on the roll are ignored.
     """
     count = _Count(rule, tuple(roll), votes)
     whole = _judge(count, rule["condition"])
@@ -273,12 +277,12 @@ def _more(n: int) -> LazyMessage:
 
 
 def _judge_parts(count: _Count, condition: Json) -> Condition:
-    parts = tuple(_judge(count, one) for one in condition["of"])
+    parts = tuple(_judge(count, child) for child in condition["of"])
     together = condition["kind"] == "all"
     met = all(part.met for part in parts) if together else any(part.met for part in parts)
     lacking = [
-        bracketed(one, part.missing)
-        for one, part in zip(condition["of"], parts, strict=True)
+        bracketed(child, part.missing)
+        for child, part in zip(condition["of"], parts, strict=True)
         if part.missing is not None
     ]
     return Condition(
@@ -300,7 +304,7 @@ def _judge_must_include(count: _Count, condition: Json) -> Condition:
     if absent:
         missing = msg(
             "the approval of %(members)s",
-            members=joined([member_name(one, names) for one in absent], together=True),
+            members=joined([member_name(member, names) for member in absent], together=True),
         )
     return Condition(
         "must_include",
@@ -313,7 +317,7 @@ def _judge_must_include(count: _Count, condition: Json) -> Condition:
 
 
 def _judge_share(count: _Count, condition: Json) -> Condition:
-    """Exact: ``have/base`` against the fraction, by cross-multiplication of integers inside `Fraction`."""
+    """Evaluate a share condition with exact rational arithmetic."""
     weighted = condition["by"] == "weight"
     have = _sum(count.approving, weighted=weighted)
     base = _sum(count.base(condition["of"]), weighted=weighted)
@@ -334,20 +338,20 @@ def _sum(voters: Iterable[Voter], *, weighted: bool) -> int:
 
 
 def _needed(condition: Json, base: int) -> int:
-    """The least whole number that satisfies the share of *base*; at least 1."""
+    """Return the smallest positive integer that satisfies the share of *base*."""
     if "more_than" in condition:
         return math.floor(Fraction(condition["more_than"]) * base) + 1
     return max(1, math.ceil(Fraction(condition["at_least"]) * base))
 
 
 def _share_missing(count: _Count, condition: Json, have: int, base: int) -> LazyMessage:
-    """How much more is needed of those who have not answered; an answer enlarges the base ``answered``."""
+    """Describe the further approvals needed, allowing for new answers enlarging the ``answered`` base."""
     weighted = condition["by"] == "weight"
     held = _sum(count.held, weighted=weighted)
     most = held + _sum(count.unanswered, weighted=weighted)
 
     def enough(extra: int) -> bool:
-        # A lifted reservation has been in the base all along; a new answer comes on top of it.
+        # Held approvals are already in the base. Only new answers add to it.
         grown = max(0, extra - held) if condition["of"] == "answered" else 0
         return have + extra >= _needed(condition, base + grown)
 

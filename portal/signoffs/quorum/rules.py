@@ -1,6 +1,6 @@
-"""The quorum rule as data: reading it, checking it, saying it in words. Pure.
+"""Parse, validate and describe quorum rules.
 
-What the words mean when votes are counted stands in `portal.signoffs.quorum.evaluation`.
+See `portal.signoffs.quorum.evaluation` for the format and its semantics.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ MAX_CONDITIONS: Final = 50
 
 Json = Mapping[str, Any]
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Parsing ---
 
 PRESETS: Final[Mapping[str, Json]] = {
     "simple majority": {"kind": "share", "more_than": "1/2", "of": "roll", "by": "members"},
@@ -45,12 +45,11 @@ _FIELDS: Final[Mapping[str, frozenset[str]]] = {
 
 
 def parse_rule(value: str | Json) -> dict[str, Any]:
-    """The rule as complete, checked JSON, ready to be frozen.
+    """Return a validated rule as JSON with all defaults filled in, ready to be frozen.
 
-    *value* is a preset ("simple majority", "two thirds", "unanimity"), a share of the roll ("2/3",
-    "75%"), a number of approvals ("24"), JSON text, a condition, or a whole rule.
-
-    Raises `ValidationError`; ``where`` is the path, as in ``condition.of[2].at_least``.
+    *value* is a preset ("simple majority", "two thirds", "unanimity"), a share of the roll ("2/3", "75%"), a
+    number of approvals ("24"), JSON text, a condition or a complete rule. Raises `ValidationError`, with a
+    path such as ``condition.of[2].at_least`` in each ``where``.
     """
     if isinstance(value, str):
         value = _from_text(value.strip())
@@ -75,9 +74,9 @@ def parse_rule(value: str | Json) -> dict[str, Any]:
 
 
 def parse_rule_file(data: bytes, name: str) -> dict[str, Any]:
-    """The rule in a file called *name*: TOML if it ends in ``.toml``, else JSON.
+    """Parse a rule file as TOML if *name* ends in ``.toml``, otherwise as JSON.
 
-    Raises `ValidationError` with the file's name in each ``where``.
+    Raises `ValidationError` with the filename in each ``where``.
     """
     try:
         text = data.decode("utf-8-sig")
@@ -90,7 +89,7 @@ def parse_rule_file(data: bytes, name: str) -> dict[str, Any]:
         return parse_rule(value if isinstance(value, Mapping) else str(value))
     except ValidationError as error:
         raise ValidationError(
-            [FieldError(f"{name}, {one.where}", one.sentence) for one in error.problems]
+            [FieldError(f"{name}, {problem.where}", problem.sentence) for problem in error.problems]
         ) from error
 
 
@@ -125,7 +124,7 @@ def _from_text(text: str) -> Json:
 
 
 def per_category(categories: Iterable[str], at_least: int = 1) -> dict[str, Any]:
-    """The preset that wants approvals from every one of *categories*, and more than half of the roll."""
+    """Return a condition that requires a simple majority and approvals from each of *categories*."""
     return {
         "kind": "all",
         "of": [
@@ -139,9 +138,9 @@ def per_category(categories: Iterable[str], at_least: int = 1) -> dict[str, Any]
 
 
 def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
-    """The parsed rule with the members that it names by a key (a slug, a number) replaced by their ids.
+    """Return the parsed rule with its member keys (slugs or numbers) replaced by member ids.
 
-    Raises `ValidationError` for a key that *ids* does not have.
+    Raises `ValidationError` for a key that is not in *ids*.
     """
     missing = [key for key in named_members(rule) if key not in ids]
     if missing:
@@ -154,7 +153,7 @@ def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
 
     def bound(condition: Json) -> dict[str, Any]:
         if condition["kind"] in {"all", "any"}:
-            return {**condition, "of": [bound(one) for one in condition["of"]]}
+            return {**condition, "of": [bound(child) for child in condition["of"]]}
         if condition["kind"] == "must_include":
             return {**condition, "members": [ids[key] for key in condition["members"]]}
         return dict(condition)
@@ -163,7 +162,7 @@ def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
 
 
 def named_members(rule: Json) -> tuple[str, ...]:
-    """The members a parsed rule names, in its order."""
+    """Return the members that a parsed rule names, in order."""
     return tuple(
         member
         for condition in _each(rule["condition"])
@@ -175,14 +174,14 @@ def named_members(rule: Json) -> tuple[str, ...]:
 def _each(condition: Json) -> Iterable[Json]:
     yield condition
     if condition["kind"] in {"all", "any"}:
-        for one in condition["of"]:
-            yield from _each(one)
+        for child in condition["of"]:
+            yield from _each(child)
 
 
 def _choice(value: Json, key: str, names: Sequence[str], problems: list[FieldError], where: str) -> str:
-    one = value.get(key, names[0])
-    if one in names:
-        return str(one)
+    choice = value.get(key, names[0])
+    if choice in names:
+        return str(choice)
     problems.append(
         FieldError(f"{where}{key}", msg("This must be one of: %(names)s.", names=", ".join(names)))
     )
@@ -190,9 +189,9 @@ def _choice(value: Json, key: str, names: Sequence[str], problems: list[FieldErr
 
 
 def _whole(value: Json, key: str, problems: list[FieldError], where: str, least: int) -> int:
-    one = value.get(key)
-    if isinstance(one, int) and not isinstance(one, bool) and least <= one <= 10**9:
-        return one
+    number = value.get(key)
+    if isinstance(number, int) and not isinstance(number, bool) and least <= number <= 10**9:
+        return number
     problems.append(
         FieldError(f"{where}.{key}", msg("This must be a whole number, %(least)s or more.", least=least))
     )
@@ -200,20 +199,20 @@ def _whole(value: Json, key: str, problems: list[FieldError], where: str, least:
 
 
 def fraction(text: object) -> Fraction | None:
-    """A share such as "2/3", "1" or "66.6%" as an exact fraction in (0, 1]; None for anything else.
+    """Parse a share such as "2/3", "1" or "66.6%" as an exact fraction in (0, 1], or return None.
 
-    A float is none: 0.6666 is not two thirds.
+    Floats are rejected, because 0.6666 is not two thirds.
     """
     if isinstance(text, int) and not isinstance(text, bool):
         text = str(text)
     if not isinstance(text, str):
         return None
-    if found := re.fullmatch(r"\s*(\d{1,3}(?:\.\d{1,4})?)\s*%\s*", text):
-        result = Fraction(found.group(1)) / 100
-    elif found := re.fullmatch(r"\s*(\d{1,4})\s*(?:/\s*(\d{1,4})\s*)?", text):
-        if found.group(2) is not None and int(found.group(2)) == 0:
+    if match := re.fullmatch(r"\s*(\d{1,3}(?:\.\d{1,4})?)\s*%\s*", text):
+        result = Fraction(match.group(1)) / 100
+    elif match := re.fullmatch(r"\s*(\d{1,4})\s*(?:/\s*(\d{1,4})\s*)?", text):
+        if match.group(2) is not None and int(match.group(2)) == 0:
             return None
-        result = Fraction(int(found.group(1)), int(found.group(2) or 1))
+        result = Fraction(int(match.group(1)), int(match.group(2) or 1))
     else:
         return None
     return result if 0 < result <= 1 else None
@@ -254,7 +253,7 @@ def _strange(value: Json, where: str, known: AbstractSet[str]) -> list[FieldErro
 
 def _members(value: Json, where: str, problems: list[FieldError]) -> list[str]:
     members = value.get("members")
-    if isinstance(members, list) and members and all(isinstance(one, str) for one in members):
+    if isinstance(members, list) and members and all(isinstance(member, str) for member in members):
         return list(dict.fromkeys(members))
     problems.append(FieldError(f"{where}.members", msg("List the members, at least one.")))
     return []
@@ -270,7 +269,7 @@ def _parts(value: Json, where: str, problems: list[FieldError], depth: int) -> l
             FieldError(f"{where}.of", msg("Conditions may be nested %(most)s deep.", most=MAX_DEPTH))
         )
         return []
-    return [_condition(one, f"{where}.of[{n}]", problems, depth + 1) for n, one in enumerate(parts, 1)]
+    return [_condition(child, f"{where}.of[{n}]", problems, depth + 1) for n, child in enumerate(parts, 1)]
 
 
 def _share(value: Json, where: str, problems: list[FieldError]) -> dict[str, Any]:
@@ -295,7 +294,7 @@ def _share(value: Json, where: str, problems: list[FieldError]) -> dict[str, Any
 
 @dataclass(frozen=True)
 class Names(LazyMessage):
-    """A member's name, in the reader's language where there is one."""
+    """A member's name, rendered in the reader's language if available."""
 
     names: Mapping[str, str] = field(default_factory=dict)
 
@@ -303,15 +302,15 @@ class Names(LazyMessage):
         return self.names.get(language) or self.names.get("en") or next(iter(self.names.values()), self.msgid)
 
 
-# --- in words -------------------------------------------------------------------------------------
+# --- Descriptions ---
 
 
 NamesById = Mapping[str, Mapping[str, str] | None]
-"""Names by language, by member id; None for a member whose name the reader must not see."""
+"""Names by member id and language. None marks a member whose name the reader may not see."""
 
 
 def rule_sentence(rule: Json, names: NamesById | None = None) -> LazyMessage:
-    """The whole parsed rule in words; *names* gives the names (by language) of members it mentions."""
+    """Describe a parsed rule in prose. *names* supplies the names of the members that it mentions."""
     return msg(
         "The letter is carried when %(condition)s. %(abstentions)s %(reservations)s",
         condition=in_words(rule["condition"], names or {}),
@@ -325,7 +324,7 @@ def rule_sentence(rule: Json, names: NamesById | None = None) -> LazyMessage:
 
 
 def in_words(condition: Json, names: NamesById) -> LazyMessage:
-    """One condition in words, as it stands after "when"; *names* by member id."""
+    """Describe a condition as a clause that follows "when"."""
     kind = condition["kind"]
     if kind == "count":
         return msg_plural(
@@ -357,12 +356,12 @@ def in_words(condition: Json, names: NamesById) -> LazyMessage:
             "the members who approve list at least %(n)s works",
             condition["at_least"],
         )
-    parts = [bracketed(one, in_words(one, names)) for one in condition["of"]]
+    parts = [bracketed(child, in_words(child, names)) for child in condition["of"]]
     return joined(parts, together=kind == "all")
 
 
 def bracketed(condition: Json, sentence: LazyMessage) -> LazyMessage:
-    """Brackets around a part that has parts itself, so that "a and b or c" cannot be read two ways."""
+    """Parenthesize the description of a group, so that "a and b or c" is unambiguous."""
     if condition["kind"] in {"all", "any"} and len(condition["of"]) > 1:
         return msg("(%(condition)s)", condition=sentence)
     return sentence
@@ -383,31 +382,31 @@ def _share_in_words(condition: Json) -> LazyMessage:
 
 
 def joined(sentences: Sequence[LazyMessage], *, together: bool) -> LazyMessage:
-    """Sentences as one: "a and b", or "a or b"."""
+    """Join messages with "and" if *together*, otherwise with "or"."""
     result = sentences[0]
-    for one in sentences[1:]:
+    for sentence in sentences[1:]:
         if together:
-            result = msg("%(first)s and %(second)s", first=result, second=one)
+            result = msg("%(first)s and %(second)s", first=result, second=sentence)
         else:
-            result = msg("%(first)s or %(second)s", first=result, second=one)
+            result = msg("%(first)s or %(second)s", first=result, second=sentence)
     return result
 
 
 def member_name(member: str, names: NamesById) -> LazyMessage:
-    """A member's name as a sentence; its id where *names* does not have it."""
+    """Return a member's name as a message, falling back to its id."""
     return Names(member, names=names.get(member) or {})
 
 
 def _members_in_words(ids: Sequence[str], names: NamesById) -> LazyMessage:
-    """The members by name; those the reader must not see by their number."""
+    """List members by name, giving only a count of those that the reader may not see."""
     hidden = [member for member in ids if member in names and names[member] is None]
-    shown = [member_name(member, names) for member in ids if member not in hidden]
+    labels = [member_name(member, names) for member in ids if member not in hidden]
     if hidden:
-        shown.append(
+        labels.append(
             msg_plural(
                 "a member named by the association",
                 "%(n)s members named by the association",
                 len(hidden),
             )
         )
-    return Row("%(names)s", names=tuple(shown))
+    return Row("%(names)s", names=tuple(labels))

@@ -1,13 +1,12 @@
-"""How few further approvals would carry a letter? Pure.
+"""Compute the minimum number of further approvals that would meet the quorum.
 
-Every condition of the quorum rule is a sum that must not fall short: each member that may still approve
-brings something to it (itself, its weight, its works, itself to its category). One such sum is best filled
-with the members that bring most, so its least number is exact. Where several sums want different members
-the least is hard to find (it is a covering problem); then there is a number that is never too high, and one
-that is never too low because members were found that do it. Mostly the two are the same.
+Each condition is a sum with a threshold, to which every member that can still approve contributes (its vote,
+weight, works or category). A single sum is solved exactly by taking the largest contributions first. Several
+sums form a covering problem, which is hard to solve exactly, so the result is a lower bound and an upper
+bound from a greedy solution. The two are usually equal.
 
-Counted are members that have not answered, and those whose reservation holds their approval back. Whoever
-declined or abstained is taken at his word, as in `portal.signoffs.tally.prospects`.
+The candidates are members that have not answered or whose approval is held by a reservation. Declines and
+abstentions are treated as final, as in `portal.signoffs.tally.evaluate_prospects`.
 """
 
 from __future__ import annotations
@@ -24,12 +23,12 @@ from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate
 from portal.signoffs.quorum.rules import Json
 
 MAX_WAYS: Final = 64
-"""A rule with more alternatives is not looked through: only whether all together are enough is said."""
+"""Above this number of alternatives, only check whether all candidates together would meet the rule."""
 
 
 @dataclass(frozen=True)
 class Fewest:
-    """Between ``least`` and ``most`` further approvals reach the rule; exact where the two are equal."""
+    """Lower and upper bounds on the number of further approvals needed."""
 
     least: int
     most: int
@@ -41,7 +40,7 @@ class Fewest:
 
 @dataclass(frozen=True)
 class _Sum:
-    """What each that may still approve brings to a condition (whole numbers), and how much is missing."""
+    """Each candidate's integer contribution to a condition, and the amount still missing."""
 
     brings: Mapping[str, int]
     missing: int
@@ -51,25 +50,29 @@ class _Sum:
 
 
 def fewest_more(rule: Json, roll: Iterable[Voter], votes: Mapping[str, VoteChoice]) -> Fewest | None:
-    """How many further approvals are needed; None where not even all that may still come are enough."""
+    """Return bounds on the further approvals needed, or None if the quorum cannot be met."""
     voters = tuple(roll)
     if evaluate(rule, voters, votes).reached:
         return Fewest(0, 0)
-    ways, count = _ways(rule["condition"]), _Standing(rule, voters, votes)
+    ways, solver = _ways(rule["condition"]), _Standing(rule, voters, votes)
     if ways is None:
-        everybody = {**votes, **{voter.member_id: VoteChoice.approve for voter in count.helpers}}
-        return Fewest(1, len(count.helpers)) if evaluate(rule, voters, everybody).reached else None
-    found = [bounds for way in ways if (bounds := count.bounds(way)) is not None]
-    return Fewest(min(one.least for one in found), min(one.most for one in found)) if found else None
+        everybody = {**votes, **{voter.member_id: VoteChoice.approve for voter in solver.helpers}}
+        return Fewest(1, len(solver.helpers)) if evaluate(rule, voters, everybody).reached else None
+    solutions = [bounds for way in ways if (bounds := solver.bounds(way)) is not None]
+    return (
+        Fewest(min(solution.least for solution in solutions), min(solution.most for solution in solutions))
+        if solutions
+        else None
+    )
 
 
 def _ways(condition: Json) -> list[tuple[Json, ...]] | None:
-    """The rule as alternatives, each a list of plain conditions; None where there are too many."""
+    """Expand a condition to disjunctive normal form, or return None if it has too many alternatives."""
     if condition["kind"] not in {"all", "any"}:
         return [(condition,)]
     inner = []
-    for one in condition["of"]:
-        ways = _ways(one)
+    for child in condition["of"]:
+        ways = _ways(child)
         if ways is None:
             return None
         inner.append(ways)
@@ -78,11 +81,11 @@ def _ways(condition: Json) -> list[tuple[Json, ...]] | None:
         return None
     if condition["kind"] == "any":
         return [way for ways in inner for way in ways]
-    return [tuple(one for way in choice for one in way) for choice in product(*inner)]
+    return [tuple(child for way in choice for child in way) for choice in product(*inner)]
 
 
 class _Standing:
-    """The roll as it stands, and who may still approve."""
+    """The current votes and the candidates (``helpers``) that can still approve."""
 
     def __init__(self, rule: Json, voters: Sequence[Voter], votes: Mapping[str, VoteChoice]) -> None:
         self.rule, self.voters, self.votes = rule, voters, votes
@@ -93,20 +96,24 @@ class _Standing:
         self.approving = [voter for voter in voters if votes.get(voter.member_id) in counts]
 
     def bounds(self, way: Sequence[Json]) -> Fewest | None:
-        """How many more until all conditions of *way* hold; None where they never do."""
+        """Return bounds on the approvals needed to meet every condition in *way*, or None if impossible."""
         first = self._needed(way)
         if first is None:
             return None
         needed, short = first
-        sums = [self._sum(one) for one in way if one["kind"] in {"count", "share", "works_at_least"}]
-        sums = [one for one in sums if one.missing > 0]
+        sums = [
+            self._sum(condition)
+            for condition in way
+            if condition["kind"] in {"count", "share", "works_at_least"}
+        ]
+        sums = [total for total in sums if total.missing > 0]
         if not sums:
             certain = len(self._in_order(needed, short, {})[1])
             return Fewest(certain, certain)
         least, most = 0, len(self.helpers)
-        for own in (*(one.brings for one in sums), self._together(sums)):
-            order, forced = self._in_order(needed, short, own)
-            enough = [_prefix(order, len(forced), [one]) for one in sums if one.brings is own]
+        for contributions in (*(total.brings for total in sums), self._together(sums)):
+            order, forced = self._in_order(needed, short, contributions)
+            enough = [_prefix(order, len(forced), [total]) for total in sums if total.brings is contributions]
             if None in enough:
                 return None
             least = max([least, *(n for n in enough if n is not None)])
@@ -114,22 +121,22 @@ class _Standing:
         return Fewest(least, most)
 
     def _needed(self, way: Sequence[Json]) -> tuple[set[str], dict[str, int]] | None:
-        """Who has to approve, and how many more each category needs; None where that cannot come."""
+        """Return the required members and each category's shortfall, or None if they cannot be met."""
         helpers = {voter.member_id for voter in self.helpers}
         approving = {voter.member_id for voter in self.approving}
         needed: set[str] = set()
         short: dict[str, int] = {}
-        for one in way:
-            if one["kind"] == "must_include":
-                needed |= set(one["members"]) - approving
-            elif one["kind"] == "category_at_least":
-                category = one["category"]
+        for condition in way:
+            if condition["kind"] == "must_include":
+                needed |= set(condition["members"]) - approving
+            elif condition["kind"] == "category_at_least":
+                category = condition["category"]
                 have = sum(voter.category == category for voter in self.approving)
-                short[category] = max(short.get(category, 0), one["at_least"] - have)
+                short[category] = max(short.get(category, 0), condition["at_least"] - have)
                 if short[category] > sum(voter.category == category for voter in self.helpers):
                     return None
-            elif one["kind"] == "declines_at_most" and not self._holds(one):
-                return None  # no approval brings a decline back
+            elif condition["kind"] == "declines_at_most" and not self._holds(condition):
+                return None  # Further approvals cannot reduce the number of declines.
         return (needed, short) if needed <= helpers else None
 
     def _holds(self, condition: Json) -> bool:
@@ -138,7 +145,10 @@ class _Standing:
     def _in_order(
         self, needed: set[str], short: Mapping[str, int], brings: Mapping[str, int]
     ) -> tuple[list[str], list[str]]:
-        """All helpers, those first that *brings* most of whoever must come anyway; and these alone."""
+        """Return all candidates in greedy order, and separately the forced ones that lead that order.
+
+        The forced candidates are the *needed* members and the largest contributors that fill each category.
+        """
         ranked = sorted(self.helpers, key=lambda voter: (-brings.get(voter.member_id, 0), voter.member_id))
         left = dict(short)
         forced = [voter for voter in ranked if voter.member_id in needed]
@@ -162,7 +172,7 @@ class _Standing:
         return self._share(condition)
 
     def _share(self, condition: Json) -> _Sum:
-        """``have ≥ part × base`` times the denominator; a new answer makes the base ``answered`` larger."""
+        """Express ``have ≥ part × base`` in integers. A new answer also enlarges the ``answered`` base."""
 
         def size(voters: Iterable[Voter]) -> int:
             return sum(voter.weight if condition["by"] == "weight" else 1 for voter in voters)
@@ -172,7 +182,7 @@ class _Standing:
         out: set[VoteChoice | None] = {None} if answered else set()
         out |= {VoteChoice.abstain} if self.rule["abstentions"] == "ignored" else set()
         base = [voter for voter in self.voters if self.votes.get(voter.member_id) not in out]
-        if size(base) == 0:  # the first approval is the whole of those who answered
+        if size(base) == 0:  # With an empty base, the first approval is 100%.
             return _Sum({voter.member_id: size([voter]) for voter in self.helpers}, 1)
         brings = {
             voter.member_id: size([voter])
@@ -183,17 +193,17 @@ class _Standing:
         return _Sum(brings, missing + ("more_than" in condition))
 
     def _together(self, sums: Sequence[_Sum]) -> dict[str, int]:
-        """For each helper how much it brings to all sums, each as a part of what is missing there."""
+        """Score each candidate by the fraction of each sum's shortfall that it covers, added together."""
         return {
             voter.member_id: sum(
-                10**6 * min(one.brings[voter.member_id], one.missing) // one.missing for one in sums
+                10**6 * min(total.brings[voter.member_id], total.missing) // total.missing for total in sums
             )
             for voter in self.helpers
         }
 
 
 def _prefix(order: Sequence[str], begin: int, sums: Sequence[_Sum]) -> int | None:
-    """How many of *order*, *begin* at least, fill all *sums*; None where all together do not."""
+    """Return the length (at least *begin*) of the shortest prefix that fills all *sums*, or None."""
     sizes = range(begin, len(order) + 1)
-    found = bisect_left(sizes, True, key=lambda n: all(one.filled(order[:n]) for one in sums))
-    return sizes[found] if found < len(sizes) else None
+    index = bisect_left(sizes, True, key=lambda n: all(total.filled(order[:n]) for total in sums))
+    return sizes[index] if index < len(sizes) else None
