@@ -1,4 +1,4 @@
-"""The mailed receipt carries a checkpoint over its sign-off: so every member is a witness of the log."""
+"""Add a signed checkpoint to receipt emails, which makes every member a witness of the audit log."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from portal.signoffs.receipts.document import LOGGED
 
 
 def checkpoint_for(key: log.LogKey, receipt: Mapping[str, Any]) -> dict[str, str]:
-    """``checkpoint``, for the message about ``signoff_id``; signed now if none covers the sign-off yet.
+    """Return the ``checkpoint`` for a receipt email, signing a new one if none covers the sign-off.
 
-    Empty where the log may not be signed: a company has to hear of an act in its name all the same.
+    Returns an empty context if the log is inconsistent, because the member must be notified regardless.
     """
     act = system_actor(datetime.now(UTC))
     try:

@@ -1,10 +1,10 @@
-"""The evidence of an act, and the receipt a member gets for it. Pure.
+"""Build the JSON documents for sign-off evidence, receipts and proofs.
 
-The act is JSON with everything that answers "how was this sign-off placed" (DESIGN §3.10); its digest
-goes into the log. A salt in it keeps the digest from being guessed: without it anyone could try
-"member X declined" against the log. The receipt holds the act whole, so its holder can recompute the
-digest and check it against the log entry, and nothing of any other company. The log itself shows of
-the entry only a commitment; the proof a member gets carries what opens it.
+The evidence document (``act``) records how a sign-off was made (invariant 10), and its digest is written to
+the audit log. It is salted so that nobody can test a guess such as "member X declined" against the log.
+
+A receipt contains the whole evidence document, so its holder can recompute the digest, and nothing about any
+other member. The public log shows only a commitment to the entry; the member's proof includes the opening.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ LOGGED: Final = "signoffs:signoff:placed"
 
 @dataclass(frozen=True)
 class DisplayedDigests:
-    """The digests of what was on the screen; ``submission`` is None where no works list was submitted."""
+    """Digests of the content displayed to the signer. ``submission`` is None if there is no works list."""
 
     revision: str
     submission: str | None
@@ -34,17 +34,17 @@ class DisplayedDigests:
     frame: str
 
     def as_json(self) -> dict[str, str | None]:
-        """As it stands in the act."""
+        """Return the digests as stored in the evidence document."""
         return dict(vars(self))
 
 
 def instant(at: datetime) -> str:
-    """RFC 3339 in UTC, to the microsecond."""
+    """Format a time as RFC 3339 in UTC, to the microsecond."""
     return at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
 def about(round_id: str, shown: DisplayedDigests) -> str:
-    """What the proof for a sign-off is bound to: the round, and all that was on the screen."""
+    """Return the step-up binding for a sign-off: the round and all displayed digests."""
     return step_up_binding(round_id, *shown.as_json().values())
 
 
@@ -53,20 +53,20 @@ def _factor(factor: Factor) -> dict[str, Any]:
 
 
 def _proof(act: Actor) -> dict[str, Any] | None:
-    """With what the person proved, for this act only, who they are; *about* is the digest it was bound to."""
+    """Serialize this action's step-up authentication, if any. ``about`` is the digest it was bound to."""
     if act.proof is None:
         return None
-    factors = [_factor(one) for one in act.proof.factors]
+    factors = [_factor(factor) for factor in act.proof.factors]
     return {"at": instant(act.proof.at), "about": act.proof.about, "factors": factors}
 
 
 def evidence(
     act: Actor, authority: Mapping[str, Any] | None, read_at: datetime | None = None
 ) -> dict[str, Any]:
-    """Who acted, from where and how proven; *read_at* is when the person said it had read the text.
+    """Return the evidence of who acted, from where and how they were authenticated.
 
-    *authority*: on what the person may act, who verified it when, and the files' digests
-    (`portal.members.seats.authority.authority_record`).
+    *authority* records the basis of the person's authority, who verified it and when, and the digests of its
+    files (see `portal.members.seats.authority`). *read_at* is when the person confirmed having read the text.
     """
     return {
         "person": {"id": act.person_id, "name": act.person_name},
@@ -74,7 +74,7 @@ def evidence(
         "authority": act.authority if authority is None else authority["basis"],
         "authority_record": None if authority is None else dict(authority),
         "language": act.language,
-        "signed_in_with": [_factor(one) for one in act.factors],
+        "signed_in_with": [_factor(factor) for factor in act.factors],
         "proof": _proof(act),
         "read_at": None if read_at is None else instant(read_at),
         "signed_at": instant(act.at),
@@ -104,12 +104,13 @@ def signoff_act(
     recorded: Mapping[str, Any] | None = None,
     after_number: bool = False,
 ) -> dict[str, Any]:
-    """The act as JSON.
+    """Build a sign-off's evidence document.
 
-    *round_*: id, number, letter, its subject and revision, rule digest, roll digest; *member*: id, names;
-    *prepared*: by whom and when the answer was prepared, where that was somebody else. *recorded*: of an
-    answer that staff recorded for the member (`portal.signoffs.offline.service`); a member's own act has none.
-    *after_number*: a withdrawal from a letter that had its number; only such an act says anything of it.
+    - *round_*: id, number, letter, subject, revision, rule digest and roll digest.
+    - *member*: id and names.
+    - *prepared*: who prepared the answer and when, if that was someone else.
+    - *recorded*: the provenance of an offline answer. Omitted for direct answers.
+    - *after_number*: marks a withdrawal from a letter that already has its number. Omitted if false.
     """
     document = {
         "format": ACT_FORMAT,
@@ -145,7 +146,7 @@ def countersignature_act(
     tally: Mapping[str, int],
     authority: Mapping[str, Any] | None,
 ) -> dict[str, Any]:
-    """An officer's act as JSON, with the tally that was counted in the same transaction."""
+    """Build a countersignature's evidence document, with the tally from the same transaction."""
     return {
         "format": COUNTERSIGNATURE_FORMAT,
         "id": countersignature_id,
@@ -165,9 +166,9 @@ def receipt(
     consent_texts: Mapping[str, Any],
     frame: Mapping[str, Any],
 ) -> dict[str, Any]:
-    """What the member keeps: the act, its digest, the subject, the words agreed to, the letter's frame.
+    """Build a receipt: the evidence document and its digest, the subject, consent wording and frame.
 
-    The log entry `LOGGED` about the act's id carries the same digest.
+    The `SIGNOFF_LOG_KIND` log entry for the sign-off's id holds the same digest.
     """
     return {
         "format": RECEIPT_FORMAT,
@@ -182,23 +183,23 @@ def receipt(
 
 
 def verify_receipt(value: Mapping[str, Any]) -> bool:
-    """Whether a receipt is just the one of the act in it, and words and frame are those that were shown."""
+    """Return True if a receipt matches its evidence document, including the consent wording and frame."""
     try:
         act = value["act"]
-        made = receipt(
+        expected = receipt(
             act,
-            # Acts say themselves which letter they are about; the first ones had only its identifier.
+            # Early sign-offs stored only the letter's id, not its subject and revision number.
             subject=act["round"].get("subject", value["subject"]),
             revision_number=act["round"].get("revision", value["revision"]["number"]),
             consent_texts=value["consent_texts"],
             frame=value["frame"],
         )
         return bool(
-            canonical(made) == canonical(value)
+            canonical(expected) == canonical(value)
             and digest_of(value["consent_texts"]) == act["shown"]["consents"]
             and digest_of(value["frame"]) == act["shown"]["frame"]
         )
-    except (KeyError, TypeError, AttributeError, ValueError, RecursionError):  # what no JSON of ours holds
+    except (KeyError, TypeError, AttributeError, ValueError, RecursionError):  # Malformed input.
         return False
 
 
@@ -210,11 +211,11 @@ def proof_document(
     opening: Mapping[str, Any],
     vkey: str,
 ) -> dict[str, Any]:
-    """All that is needed to check a receipt without the portal, in one file: see `portal.signoffs.receipts.verification`.
+    """Bundle everything needed to verify a receipt offline (see `portal.signoffs.receipts.verification`).
 
-    *text* is the letter's text in its canonical form (`drafting.document`), so that the holder keeps what was
-    agreed and not only its digest. The log's key is in it for comparison; who checks should have it from
-    elsewhere (every letter has it).
+    *text* is the letter in canonical form, so that the holder has the agreed text and not just its digest.
+    *vkey* is included only for comparison: the verifier should get the log's key from another source, such as
+    any letter.
     """
     return {
         "format": PROOF_FORMAT,

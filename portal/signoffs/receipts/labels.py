@@ -19,7 +19,7 @@ ANSWERS: Final[Mapping[str, LazyMessage]] = {
     "decline": msg("declines"),
     "withdraw": msg("has withdrawn its answer"),
 }
-"""What the company does, by `model.Decision`."""
+"""Labels for `portal.signoffs.models.Decision`."""
 
 
 FACTORS: Final[Mapping[str, LazyMessage]] = {
@@ -29,7 +29,7 @@ FACTORS: Final[Mapping[str, LazyMessage]] = {
     "recovery": msg("Recovery code"),
     "oidc": msg("Company’s account"),
 }
-"""With what somebody proved who they are, by `kernel.act.FactorKind`."""
+"""Labels for `portal.core.actor.FactorKind`."""
 _NAMING: Final[Mapping[str, LazyMessage]] = {
     "public": msg("publicly"),
     "addressee": msg("to the addressee only"),
@@ -50,16 +50,16 @@ GIVEN: Final[Mapping[str, Mapping[Any, LazyMessage]]] = {
     "listing": _LISTING,
     "corrections": {True: msg("allowed"), False: msg("not allowed")},
 }
-"""What was answered to each of the consents (`consents.Consents.as_json`)."""
+"""Labels for the value of each consent (see `Consents.as_json`)."""
 
 
 def names_of(names: Mapping[str, str]) -> str:
-    """A company's names in all its scripts, each once."""
+    """Join a member's distinct names in all languages."""
     return " / ".join(dict.fromkeys(names.values()))
 
 
 def answered(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
-    """What a receipt is about, in a few lines."""
+    """Return (label, value) rows that summarize a receipt: member, letter, revision and answer."""
     return [
         (msg("Company"), names_of(receipt["act"]["member"]["names"])),
         (msg("Letter"), str(text_in(receipt["subject"], language))),
@@ -69,7 +69,7 @@ def answered(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessag
 
 
 def placed(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
-    """Which answer was placed, by whom and when."""
+    """Return (label, value) rows for the answer, who gave it and when."""
     act = receipt["act"]
     recorded = act.get("recorded")
     person = recorded["said_by"] if recorded else act["evidence"]["person"]
@@ -85,9 +85,9 @@ def placed(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage,
 
 
 def verified(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
-    """On what authority, prepared by whom and with which proofs the answer was placed; no empty lines."""
+    """Return (label, value) rows for the signer's authority, preparer and authentication, if present."""
     act = receipt["act"]
-    if act.get("recorded"):  # the evidence is then of the staff who recorded it, not of the company's person
+    if act.get("recorded"):  # The evidence describes the staff who recorded the answer, not the signer.
         office = act["recorded"]["said_by"].get("office")
         return [(msg("On what authority"), str(office))] if office else []
     evidence, prepared = act["evidence"], act.get("prepared")
@@ -95,7 +95,7 @@ def verified(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessag
     checked = (
         f"{record['verified_by'] or ''} {_time(record['verified_at'], language)}".strip() if record else ""
     )
-    told = [
+    rows = [
         (msg("On what authority"), evidence.get("authority") or ""),
         (msg("Authority verified by"), checked),
         (
@@ -105,16 +105,16 @@ def verified(receipt: Mapping[str, Any], language: str) -> list[tuple[LazyMessag
         (msg("Signed in with"), _factors(evidence.get("signed_in_with") or (), language)),
         (msg("Confirmed for this act with"), _factors(proof.get("factors") or (), language)),
     ]
-    return [(name, str(value)) for name, value in told if value]
+    return [(name, str(value)) for name, value in rows if value]
 
 
 def _factors(factors: Iterable[Mapping[str, Any]], language: str) -> str:
     return ", ".join(
-        f"{FACTORS[one['kind']].render(language)} {_time(one['at'], language)}" for one in factors
+        f"{FACTORS[factor['kind']].render(language)} {_time(factor['at'], language)}" for factor in factors
     )
 
 
 def _time(instant: str, language: str) -> str:
-    """In Japan's zone for who reads Japanese, else in UTC; to the minute, the receipt has it exactly."""
+    """Format a timestamp to the minute: in Japan's time zone for Japanese, otherwise in UTC."""
     style = Style(language, "Asia/Tokyo" if language == "ja" else "UTC")
     return " ".join(write_instant(datetime.fromisoformat(instant), style))

@@ -1,7 +1,7 @@
 """Receipt layout 1. Its output is frozen: issued receipts are verified by rendering them again.
 
-All wording comes from `portal.signoffs.receipts.layout_v1_labels`. The typesetting helpers are shared with the
-redline PDF; ``tests/upgrade`` fails if a change to them alters a receipt.
+All wording comes from `portal.signoffs.receipts.layout_v1_labels`. The typesetting helpers are shared with
+the redline PDF; ``tests/upgrade`` fails if a change to them alters a receipt.
 """
 
 from __future__ import annotations

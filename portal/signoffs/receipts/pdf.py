@@ -1,13 +1,13 @@
-"""Render a receipt as a PDF/A-3 with its proof (`receipts.proof_document`) embedded.
+"""Render a receipt as a PDF/A-3 with its proof document (see `build_proof_document`) embedded.
 
-The pages depend only on that file, the layout and the language. Verification renders them again and
-compares bytes, so a released layout must never change. To change a receipt's wording, design or languages:
+The pages depend only on that file, the layout and the language. Verification renders them again and compares
+bytes, so a released layout must never change. To change a receipt's wording, design or languages:
 
-1. Copy ``receipt_v1.py`` and ``receipt_v1_wording.py`` to ``receipt_v2…``, without the legacy renderer and
-   `CatalogueWording`, and edit the copies. Keep the attachment's name.
-2. Add the new layout to `LAYOUTS`. New receipts use the highest number; verification tries them all, so the
-   PDF does not need to state its layout.
-3. Add a baseline to ``tests/upgrade`` when it is released.
+- Copy ``layout_v1.py`` and ``layout_v1_labels.py`` to ``layout_v2…``, without the legacy renderer and
+  `CatalogueWording`, and edit the copies. Keep the attachment's name.
+- Add the new layout to `LAYOUTS`. New receipts use the highest number; verification tries them all, so the
+  PDF does not need to state its layout.
+- Add a baseline to ``tests/upgrade`` when it is released.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from portal.core.i18n.messages import fitting
 from portal.signoffs.receipts import layout_v1
 
 EMBEDDED: Final = layout_v1.ATTACHMENT_NAME
-"""The name of the embedded file, which holds all that is needed to check the receipt."""
+"""The name of the embedded proof document."""
 
 
 @dataclass(frozen=True)
@@ -37,9 +37,9 @@ LAYOUTS: Final[Mapping[int, ReceiptLayout]] = {
 
 
 def receipt_pdf(proof: Mapping[str, Any], language: str) -> bytes:
-    """Render a `receipts.proof_document` in the newest layout; in English if that lacks *language*.
+    """Render a proof document in the newest layout, falling back to English if it lacks *language*.
 
-    Raises `KeyError`, `ValueError`, `TypeError` or `Invalid` if *proof* is not such a document.
+    Raises `KeyError`, `ValueError`, `TypeError` or `ValidationError` if *proof* is malformed.
     """
     layout = LAYOUTS[max(LAYOUTS)]
     return layout.render(proof, fitting(language, layout.languages) or layout.languages[0])

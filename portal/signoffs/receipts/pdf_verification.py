@@ -1,4 +1,4 @@
-"""Whether a receipt's PDF holds: the proof in it, and pages that say what is proved. Pure."""
+"""Verify a receipt PDF: its embedded proof, and that its pages match that proof."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from portal.signoffs.receipts.verification import Proved, Step, check
 
 
 def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
-    """Every step on a PDF (*data*) and the file embedded in it (*document*).
+    """Verify the PDF *data* and the proof *document* embedded in it.
 
-    The pages are printed again from the file and compared byte by byte, so that nothing can be changed or
-    added. Every released layout is tried in each of its languages.
+    The PDF is rendered again from the proof and compared byte for byte, which detects any change or addition.
+    Every released layout is tried in each of its languages.
     """
-    proved = check(document, vkey)
-    same = proved.holds and data in _render_candidates(document)
-    seen = (
+    result = check(document, vkey)
+    same = result.holds and data in _render_candidates(document)
+    detail = (
         msg("They are just what the portal prints for this answer.")
         if same
         else msg(
@@ -29,7 +29,7 @@ def check_paper(data: bytes, document: Mapping[str, Any], vkey: str) -> Proved:
             "Believe that file, not the pages: take it out and check it alone."
         )
     )
-    return replace(proved, steps=(*proved.steps, Step("pages", msg("The pages"), holds=same, seen=seen)))
+    return replace(result, steps=(*result.steps, Step("pages", msg("The pages"), holds=same, seen=detail)))
 
 
 def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:
@@ -53,5 +53,5 @@ def _try_render(
         TypeError,
         AttributeError,
         ValueError,
-    ):  # data that this layout cannot print
+    ):  # This layout cannot render the data.
         return None

@@ -1,6 +1,6 @@
-"""Whether a receipt holds, step by step, with nothing but the file and the log's key. Pure.
+"""Verify a receipt's proof document offline, using only the file and the audit log's public key.
 
-Everything in the file is bound by one of the steps: change a letter anywhere, and one of them says so.
+Every field is covered by one of the checks, so any modification is detected.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from portal.signoffs.receipts.document import LOGGED, PROOF_FORMAT, verify_recei
 from portal.signoffs.receipts.labels import answered
 
 _BROKEN: Final = (KeyError, TypeError, AttributeError, ValueError, RecursionError)
-"""What reading a file raises that somebody else has put together."""
+"""Exceptions that reading a malformed, untrusted document can raise."""
 
 
 HOLDS: Final = msg("The log holds exactly the answer in this receipt.")
@@ -26,7 +26,7 @@ HOLDS_NOT: Final = msg("Not proved: this file does not show that the log holds t
 
 @dataclass(frozen=True)
 class Step:
-    """One thing that was tried: what it is about, whether it holds, and what was seen."""
+    """The result of one check. ``seen`` explains the outcome."""
 
     name: str
     title: LazyMessage
@@ -36,18 +36,18 @@ class Step:
 
 @dataclass(frozen=True)
 class Proved:
-    """The steps in order. ``document`` is the file's content: to be believed only where `holds`."""
+    """The results of all checks, in order. Trust ``document`` only if `holds` is true."""
 
     document: Mapping[str, Any]
     steps: tuple[Step, ...]
 
     @property
     def holds(self) -> bool:
-        """Whether the log of the key holds just this answer."""
+        """Whether every check passed, which proves that the log contains exactly this answer."""
         return all(step.holds for step in self.steps)
 
     def lines(self, language: str) -> Iterator[str]:
-        """For a terminal: the answer to the question, what was answered if it holds, and what was tried."""
+        """Yield terminal output: the verdict, a summary of the answer if verified, and each check."""
         yield (HOLDS if self.holds else HOLDS_NOT).render(language)
         if self.holds:
             for name, value in answered(self.document["receipt"], language):
@@ -58,12 +58,12 @@ class Proved:
 
 
 def verify_logged(document: Mapping[str, Any], vkey: str) -> bool:
-    """Whether a `receipts.proof_document` shows that the log of this key holds this very sign-off."""
+    """Return True if a proof document shows that the log with this key contains its sign-off."""
     return check(document, vkey).holds
 
 
 def check(document: Mapping[str, Any], vkey: str) -> Proved:
-    """Every step on a `receipts.proof_document`; *vkey* is the log's verifier key, from elsewhere."""
+    """Run all checks on a proof document. *vkey* is the log's verifier key, from a trusted source."""
     steps = (
         _step(
             "receipt",
@@ -97,10 +97,10 @@ def _step(
     name: str, title: LazyMessage, holds: Callable[[], Any], good: LazyMessage, bad: LazyMessage
 ) -> Step:
     try:
-        held = bool(holds())
+        passed = bool(holds())
     except (NoteError, *_BROKEN):
-        held = False
-    return Step(name, title, held, good if held else bad)
+        passed = False
+    return Step(name, title, passed, good if passed else bad)
 
 
 def _is_the_text(document: Mapping[str, Any]) -> bool:
@@ -109,21 +109,21 @@ def _is_the_text(document: Mapping[str, Any]) -> bool:
 
 
 def _speaks_of_it(document: Mapping[str, Any]) -> bool:
-    """The opening is that of the entry in the proof, and what it opens is about this act, with its digest."""
+    """Return True if the opening matches the log entry and names this sign-off and its digest."""
     opening, receipt = document["opening"], document["receipt"]
     entry = TlogProof.parse(document["proof"]).extra
     content = opening["content"]
-    told = content["kind"], content["subject"], content["payload"]["act"]
+    logged = content["kind"], content["subject"], content["payload"]["act"]
     return (
         set(opening) == {"salt", "content"}
         and entry is not None
         and commitment.opens(entry, opening)
-        and told == (LOGGED, receipt["act"]["id"], receipt["digest"])
+        and logged == (LOGGED, receipt["act"]["id"], receipt["digest"])
     )
 
 
 def _logged(document: Mapping[str, Any], vkey: str) -> Step:
-    """The entry is under a checkpoint that the key has signed."""
+    """Check that the entry is included in a checkpoint signed with *vkey*."""
     name, title = "log", msg("The log’s signature")
     try:
         if set(document) != {"format", "receipt", "text", "opening", "proof", "vkey"}:
@@ -143,10 +143,10 @@ def _logged(document: Mapping[str, Any], vkey: str) -> Step:
         return Step(name, title, holds=False, seen=error.sentence)
     except _BROKEN:
         return Step(name, title, holds=False, seen=msg("There is no proof in the file."))
-    seen = msg(
+    detail = msg(
         "%(origin)s has signed for its first %(size)s entries; this one is number %(index)s of them.",
         origin=checkpoint.origin,
         size=checkpoint.size,
         index=proof.index + 1,
     )
-    return Step(name, title, holds=True, seen=seen)
+    return Step(name, title, holds=True, seen=detail)
