@@ -1,1 +1,1 @@
-"""Open, extend, remind, close."""
+"""Open, extend and close voting rounds, and send reminders."""

@@ -1,7 +1,7 @@
-"""Use cases: closing a round, and handing the carried one to the issue.
+"""Close or cancel a round, and freeze a carried round for issuance.
 
-Every use case that decides locks the round's row first and counts again in the same transaction. The
-order of locks is campaign, round, letter; nobody takes them the other way round.
+Each decision locks the round's row and recounts the votes in the same transaction. To avoid deadlocks, always
+take locks in the order campaign, round, letter.
 """
 
 from __future__ import annotations
@@ -41,25 +41,25 @@ from portal.signoffs.tally import round_row
 
 MAX_OFFICERS: Final = 20
 MAX_REASON: Final = 2_000
-"""Characters of a reason."""
+"""Maximum length of a reason, in characters."""
 
 Rule = str | Mapping[str, Any]
 
 
-# --- closing --------------------------------------------------------------------------------------
+# --- Closing ---
 
 
 def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
-    """Declare the round carried before its deadline. Raises `Conflict` with what is missing otherwise.
+    """Close the round early as carried. Raises `Conflict`, listing what is missing, without a quorum.
 
-    A round that is past its deadline is closed as the deadline would have closed it.
+    A round that is past its deadline or superseded is handled as in `close_round_if_due`.
     """
     require_permission(act, Permission.round_close)
     row = db.lock(session, Round, round_id)
     drafting.hold(session, row.letter_id)
     view = tally.round_view(session, row)
     if row.state is RoundState.carried:
-        return view  # the button was pressed twice, or the deadline was first
+        return view  # A repeated request, or the deadline closed the round first.
     if act.at >= row.deadline or view.superseded:
         return _close_due(session, act, row)
     _require_heard(session, act, view)
@@ -72,17 +72,17 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
 
 
 def _require_heard(session: Session, act: Actor, view: RoundView) -> None:
-    """Nobody closes early while an approval waits for the time to object: the company would drop out."""
+    """Raise `Conflict` while an approval awaits the end of an objection period: closing would drop it."""
     if view.state is RoundState.open and view.amendments:
-        how = tally.bearings(session, view.id, tally.answers(session, view.id), act.at)
-        if AnswerValidity.waits in how.values():
+        validities = tally.bearings(session, view.id, tally.answers(session, view.id), act.at)
+        if AnswerValidity.waits in validities.values():
             raise Conflict(
                 msg("The text was corrected, and members may still object. Close the vote after that.")
             )
 
 
 def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) -> RoundView:
-    """End an open round without a result; everybody on the roll is told the reason."""
+    """Cancel an open round and email the reason to every member on the roll."""
     require_permission(act, Permission.round_cancel)
     row = db.lock(session, Round, round_id)
     reason = reason.strip()
@@ -94,10 +94,9 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
 
 
 def close_due(session: Session, act: Actor, round_id: str) -> RoundView:
-    """What the deadline does: carried where the quorum is reached, lapsed where not.
+    """Close a round whose deadline has passed: as carried if the quorum is met, otherwise as lapsed.
 
-    A round whose text is no longer the letter's latest revision is cancelled, at any time. A round that
-    is not due is left alone.
+    A superseded round is cancelled regardless of its deadline. Any other round is left unchanged.
     """
     require_permission(act, Permission.round_close)
     row = db.lock(session, Round, round_id)
@@ -106,9 +105,10 @@ def close_due(session: Session, act: Actor, round_id: str) -> RoundView:
 
 
 def close_if_over(session: Session, act: Actor, row: Round) -> None:
-    """End a round whose deadline has passed, before an act of a member changes how it stood then.
+    """Close an overdue round before another action can change its result.
 
-    For this room; the round's row is locked. The worker may be late by a minute, and the deadline is not.
+    This enforces the deadline even if the worker is late. Package-internal; the caller must hold the round's
+    lock.
     """
     if row.state is RoundState.open and act.at >= row.deadline:
         drafting.hold(session, row.letter_id)
@@ -120,8 +120,8 @@ def _close_due(session: Session, act: Actor, row: Round) -> RoundView:
     if row.state is not RoundState.open:
         return view
     if view.superseded:
-        given_up = drafting.letter_of(session, row.letter_id).abandoned_at is not None
-        return _cancel(session, act, row, CloseCode.abandoned if given_up else CloseCode.superseded)
+        abandoned = drafting.letter_of(session, row.letter_id).abandoned_at is not None
+        return _cancel(session, act, row, CloseCode.abandoned if abandoned else CloseCode.superseded)
     if act.at < row.deadline:
         return view
     if tally.verdict(session, row.id, act.at).reached:
@@ -162,7 +162,7 @@ def _carry(session: Session, act: Actor, row: Round) -> RoundView:
 
 
 def _cancel(session: Session, act: Actor, row: Round, why: str | CloseCode) -> RoundView:
-    """*why*: staff's words, or a code that every reader gets in its own language."""
+    """Cancel the round. *why* is staff's free text, or a code that is translated for each reader."""
     _end(row, act, RoundState.cancelled)
     code, reason = (why, None) if isinstance(why, CloseCode) else (None, why)
     row.close_code, row.close_reason = code, reason
@@ -181,14 +181,14 @@ def _cancel(session: Session, act: Actor, row: Round, why: str | CloseCode) -> R
 
 
 def abandon_letter(session: Session, act: Actor, *, letter_id: str) -> None:
-    """Give the letter up; a vote that is open on it ends, and the members are told.
+    """Abandon a letter, cancelling any open round on it and notifying the members.
 
-    Raises `Conflict` once the letter has its number: what is issued stays issued.
+    Raises `Conflict` if the letter already has a reference number.
     """
     require_permission(act, Permission.letter_abandon)
     drafting.letter_of(session, letter_id)
     query = sa.select(Round.id).where(Round.letter_id == letter_id).order_by(Round.number)
-    # Locked before the letter, as everywhere: whoever reserves the letter holds its carried round.
+    # Lock rounds before the letter, as elsewhere. This also waits for an issuance that holds a carried round.
     rows = [db.lock(session, Round, round_id) for round_id in session.scalars(query).all()]
     if any(row.frozen_at is not None for row in rows):
         raise Conflict(msg("The letter has its number already; it cannot be given up any more."))
@@ -209,13 +209,13 @@ def _roll_ids(session: Session, row: Round) -> list[str]:
 
 def _listed(sentences: tuple[LazyMessage, ...]) -> LazyMessage:
     result = sentences[0]
-    for one in sentences[1:]:
-        result = msg("%(first)s; %(second)s", first=result, second=one)
+    for sentence in sentences[1:]:
+        result = msg("%(first)s; %(second)s", first=result, second=sentence)
     return result
 
 
 def due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
-    """The open rounds that `close_due` would close now."""
+    """Return the ids of the open rounds that `close_round_if_due` would close now."""
     require_permission(act, Permission.round_close)
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open).order_by(Round.deadline))
     return tuple(
@@ -224,26 +224,26 @@ def due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
 
 
 def close_due_rounds(act: Actor) -> int:
-    """The worker's: close every round that is due, each in its own transaction; how many."""
+    """Close each due round in its own transaction and return how many were due. Run by the worker."""
     due = db.read(due_rounds, act)
     for round_id in due:
         db.run(close_due, act, round_id)
     return len(due)
 
 
-# --- the officers' part ends, the issue begins ----------------------------------------------------
+# --- Countersigning and issuance ---
 
 
 def refuse_countersigning(
     session: Session, act: Actor, row: Round, *, reason: str | None, quorum_lost: bool = False
 ) -> None:
-    """Send the carried letter back to drafting (for this room; the round's row is locked)."""
-    part = session.get_one(Countersigning, row.id)
-    part.state = transition(
-        COUNTERSIGNING_MOVES, part.state, CountersigningState.refused, msg("The officers’ part")
+    """Return a carried letter to drafting. Package-internal; the caller must hold the round's lock."""
+    countersigning = session.get_one(Countersigning, row.id)
+    countersigning.state = transition(
+        COUNTERSIGNING_MOVES, countersigning.state, CountersigningState.refused, msg("The officers’ part")
     )
-    part.quorum_lost, part.reason = quorum_lost, reason
-    part.closed_at, part.closed_by = act.at, act.person_id
+    countersigning.quorum_lost, countersigning.reason = quorum_lost, reason
+    countersigning.closed_at, countersigning.closed_by = act.at, act.person_id
     session.flush()
     view = tally.round_view(session, row)
     kind = "signoffs:round:quorum_lost" if quorum_lost else "signoffs:countersigning:refused"
@@ -257,7 +257,7 @@ def refuse_countersigning(
         roles=(Role.case_manager, Role.officer),
         context={"reason": reason},
     )
-    # Without the officer's reason: that is the association's own, and may speak of another member.
+    # Omit the officer's reason: it is internal to the association and may mention another member.
     emails.to_members(
         session,
         act,
@@ -269,19 +269,19 @@ def refuse_countersigning(
 
 
 def freeze_for_issue(session: Session, act: Actor, *, letter_id: str) -> Frozen:
-    """Lock the carried round, count again, and freeze it; called by the issue in its own transaction.
+    """Lock, recount and freeze the letter's carried round, within the issuing transaction.
 
-    Called again it gives the same. Raises `NotFound` where no letter is, `Conflict` where the letter may
-    not be issued (any more): not carried, text superseded, quorum broken, a countersignature missing.
+    Idempotent. Raises `NotFound` if the letter does not exist, and `Conflict` if it is not carried, is
+    superseded, has lost its quorum or lacks a countersignature.
     """
     letter = drafting.letter_of(session, letter_id)
     campaigns.lock_campaign(
         session, letter.campaign_id
-    )  # first, as in `open_round`: an issue's row refers to it
-    found = tally.carried_row(session, letter_id)
-    if found is None:
+    )  # Locked first, as in `open_round`, because the issue's row references the campaign.
+    carried = tally.carried_row(session, letter_id)
+    if carried is None:
         raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
-    row = db.lock(session, Round, found.id)
+    row = db.lock(session, Round, carried.id)
     drafting.hold(session, letter_id)
     view = tally.round_view(session, row)
     if row.frozen_at is None:
@@ -298,10 +298,10 @@ def freeze_for_issue(session: Session, act: Actor, *, letter_id: str) -> Frozen:
 
 
 def as_it_stands(session: Session, act: Actor, *, round_id: str) -> Frozen:
-    """What the letter would be issued from if that were done now; freezes nothing, holds nobody up.
+    """Return what the letter would be issued from now, without freezing or locking anything.
 
-    For looking at the letter before it is one, already while the vote runs: the quorum need not be there.
-    Raises `NotFound`, and `Conflict` where the vote leads to no letter any more, or has led to one.
+    This is used for previews, so the round may still be open and need not have a quorum. Raises `NotFound`,
+    or `Conflict` if the round can no longer produce a letter or already has.
     """
     require_permission(act, Permission.countersignature_read)
     row = round_row(session, round_id)
@@ -317,10 +317,10 @@ def as_it_stands(session: Session, act: Actor, *, round_id: str) -> Frozen:
 
 
 def _as_it_stands(session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict) -> Frozen:
-    lines, stand = tally.roll(session, row.id), tally.current_signoffs(session, row.id, at)
+    lines, signoffs = tally.roll(session, row.id), tally.current_signoffs(session, row.id, at)
     revision = drafting.revision_of(session, view.revision_id)
     mandate = row.consent_texts["texts"]["mandate"]
-    part = tally.countersigning(session, row)
+    countersigning = tally.countersigning(session, row)
     return Frozen(
         round_id=row.id,
         letter_id=row.letter_id,
@@ -333,8 +333,8 @@ def _as_it_stands(session: Session, at: datetime, row: Round, view: RoundView, v
         rule_sentence=view.rule_sentence,
         verdict=verdict,
         roll=lines,
-        signoffs=tally.signed(row.rule, stand),
-        countersignatures=part.signatures if part else (),
+        signoffs=tally.signed(row.rule, signoffs),
+        countersignatures=countersigning.signatures if countersigning else (),
         mandate={"text": dict(mandate), "digest": digest_of(mandate)},
         frame=row.frame,
         frame_digest=row.frame_digest,

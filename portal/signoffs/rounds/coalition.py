@@ -1,11 +1,11 @@
-"""On whose behalf a letter is written: how many members, in which fields, whose well-known works. Pure.
+"""Compute the coalition paragraph: how many members approved, their industries and notable works.
 
-The brief only says whether fields are named and which members and works stand out. What is printed is
-computed from who stands behind the letter and what each of them allows (DESIGN §1 and §3.7), for each
-edition anew; so it is never more than the edition may show, and nobody types a name or a number.
+The brief specifies only whether to mention industries and which members and works to feature ("flagships").
+The paragraph is computed for each edition from the approvals and their consents (invariant 7), so it never
+reveals more than that edition may show.
 
-The sentences are part of the letter, not of the pages: like all its own words they are kept here and not
-in the catalogue, whose changes must not reach letters that are issued.
+The wording is defined here rather than in the message catalogue, so that changes to translations cannot alter
+issued letters.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from typing import Any
 from portal.core.i18n.categories import category_words, is_field
 
 Text = Mapping[str, str]
-"""By language."""
+"""Text keyed by language."""
 
 
 @dataclass(frozen=True)
 class Backer:
-    """A member that stands behind the letter and may be named."""
+    """A member that approved the letter and may be named."""
 
     member_id: str
     names: Text
@@ -32,7 +32,7 @@ class Backer:
 
 @dataclass(frozen=True)
 class Work:
-    """A work that may be listed: the member ids of all its owners, its title, its titles by language."""
+    """A work that may be listed, with its owners' member ids and its titles by language."""
 
     owners: tuple[str, ...]
     title: str
@@ -41,7 +41,7 @@ class Work:
 
 @dataclass(frozen=True)
 class Bound:
-    """What a round freezes of the brief's ``coalition``, and the names and titles that nobody has."""
+    """The brief's ``coalition`` resolved against the roll, and the names and titles that were not found."""
 
     wanted: Mapping[str, Any]
     unknown: tuple[str, ...]
@@ -54,40 +54,44 @@ def _key(text: str) -> str:
 def bind(
     brief: Mapping[str, Any], names: Mapping[str, Text], listed: Callable[[str], Iterable[Work]]
 ) -> Bound:
-    """The brief's flagships by member id. *names* are the roll's; *listed* gives the works of a member.
+    """Resolve the brief's flagships to member ids and works.
 
-    Wanted: ``{"categories": bool, "flagships": [{"member": id, "works": [{"title", "titles"}]}]}``; a member
-    that is named twice stands once, with all its works.
+    *names* holds the roll's names by member id, and *listed* returns a member's works. The result's
+    ``wanted`` is ``{"categories": bool, "flagships": [{"member": id, "works": [{"title", "titles"}]}]}``.
+    Duplicate entries for a member are merged.
     """
-    known = {_key(name): member for member, each in names.items() for name in each.values()}
-    found: dict[str, list[Work]] = {}
+    ids_by_name = {
+        _key(name): member for member, member_names in names.items() for name in member_names.values()
+    }
+    works_by_member: dict[str, list[Work]] = {}
     unknown: list[str] = []
-    for one in brief.get("flagships") or ():
-        member = known.get(_key(one["member"]))
+    for flagship in brief.get("flagships") or ():
+        member = ids_by_name.get(_key(flagship["member"]))
         if member is None:
-            unknown.append(one["member"])
+            unknown.append(flagship["member"])
             continue
-        works, asked = found.setdefault(member, []), tuple(one.get("works") or ())
-        by_title = _by_title(listed(member)) if asked else {}
-        for title in asked:
+        works, titles = works_by_member.setdefault(member, []), tuple(flagship.get("works") or ())
+        by_title = _by_title(listed(member)) if titles else {}
+        for title in titles:
             work = by_title.get(_key(title))
             if work is None:
                 unknown.append(title)
             elif work not in works:
                 works.append(work)
     flagships = [
-        {"member": member, "works": [_json(work) for work in works]} for member, works in found.items()
+        {"member": member, "works": [_json(work) for work in works]}
+        for member, works in works_by_member.items()
     ]
     return Bound({"categories": bool(brief.get("categories")), "flagships": flagships}, tuple(unknown))
 
 
 def _by_title(works: Iterable[Work]) -> dict[str, Work]:
-    """The works by each of their titles; of two with one title the first."""
-    found: dict[str, Work] = {}
+    """Index works by each of their titles. The first work with a given title wins."""
+    index: dict[str, Work] = {}
     for work in works:
         for title in (work.title, *work.titles.values()):
-            found.setdefault(_key(title), work)
-    return found
+            index.setdefault(_key(title), work)
+    return index
 
 
 def _json(work: Work) -> dict[str, Any]:
@@ -95,7 +99,7 @@ def _json(work: Work) -> dict[str, Any]:
 
 
 def fields(categories: Iterable[str], languages: Iterable[str]) -> dict[str, dict[str, str]]:
-    """The words for each category that is a field of work, by language."""
+    """Return labels by language for those categories that denote an industry."""
     return {
         category: {language: category_words(category).render(language) for language in languages}
         for category in sorted(set(categories))
@@ -110,98 +114,106 @@ def computed(
     works: Iterable[Work],
     words: Mapping[str, Text],
 ) -> dict[str, Any]:
-    """What the letter says of those it speaks for; JSON.
+    """Return the coalition paragraph's data as JSON.
 
-    ``total``: how many members, None where that is not to be said; ``named``: how many of them are named;
-    ``categories``: the fields of the named ones (*words* from `fields`); ``flagships``: names and works,
-    in the order of *named*, which is the letter's.
+    - ``total``: the number of approving members, or None if it is hidden.
+    - ``named``: how many of them are named.
+    - ``categories``: the named members' industries, using *words* from `get_industry_labels`.
+    - ``flagships``: names and works, in the order of *named*, which is the letter's order.
     """
-    chosen = {one["member"]: [_key(work["title"]) for work in one["works"]] for one in wanted["flagships"]}
+    chosen = {
+        flagship["member"]: [_key(work["title"]) for work in flagship["works"]]
+        for flagship in wanted["flagships"]
+    }
     owned: dict[str, list[Work]] = {member: [] for member in chosen}
     for work in works:
         for owner in owned.keys() & set(work.owners):
             owned[owner].append(work)
-    listed = {member: _by_title(each) for member, each in owned.items()}
+    listed = {member: _by_title(member_works) for member, member_works in owned.items()}
     categories = (
-        [words[one.category] for one in named if one.category in words] if wanted["categories"] else []
+        [words[backer.category] for backer in named if backer.category in words]
+        if wanted["categories"]
+        else []
     )
     return {
         "total": total,
         "named": len(named),
-        "categories": [dict(one) for n, one in enumerate(categories) if one not in categories[:n]],
+        "categories": [dict(label) for n, label in enumerate(categories) if label not in categories[:n]],
         "flagships": [
             {
-                "names": dict(one.names),
+                "names": dict(backer.names),
                 "works": [
-                    _json(listed[one.member_id][title])
-                    for title in chosen[one.member_id]
-                    if title in listed[one.member_id]
+                    _json(listed[backer.member_id][title])
+                    for title in chosen[backer.member_id]
+                    if title in listed[backer.member_id]
                 ],
             }
-            for one in named
-            if one.member_id in chosen
+            for backer in named
+            if backer.member_id in chosen
         ],
     }
 
 
-# --- in words -------------------------------------------------------------------------------------
+# --- Rendering ---
 
 
 def in_words(coalition: Mapping[str, Any], language: str) -> str:
-    """The paragraph for what `computed` gave, in Japanese or English."""
-    said = _japanese(coalition) if language == "ja" else _english(coalition, language)
-    return "".join(said) if language == "ja" else " ".join(said)
+    """Render the result of `compute_coalition` as a paragraph in Japanese or English."""
+    sentences = _japanese(coalition) if language == "ja" else _english(coalition, language)
+    return "".join(sentences) if language == "ja" else " ".join(sentences)
 
 
 def _english(coalition: Mapping[str, Any], language: str) -> list[str]:
-    total, named, ships = coalition["total"], coalition["named"], coalition["flagships"]
-    who = "one member" if total == 1 else f"{total:,} members" if total else "members"
-    among = _list([_english_flagship(one, language) for one in ships])
-    among = f", {'' if len(ships) == total else 'among them '}{among}" if ships else ""
-    # "…, Inc." ends a sentence by itself
-    said = [f"This letter has been approved by {who} of the association{among}".removesuffix(".") + "."]
-    fields_ = _list([_in(one, language) for one in coalition["categories"]])
+    total, named, flagships = coalition["total"], coalition["named"], coalition["flagships"]
+    subject = "one member" if total == 1 else f"{total:,} members" if total else "members"
+    among = _list([_english_flagship(flagship, language) for flagship in flagships])
+    among = f", {'' if len(flagships) == total else 'among them '}{among}" if flagships else ""
+    # Avoid a double period after a name such as "…, Inc."
+    sentences = [
+        f"This letter has been approved by {subject} of the association{among}".removesuffix(".") + "."
+    ]
+    fields_ = _list([_in(category, language) for category in coalition["categories"]])
     if fields_ and named == total:
-        said.append(f"{'It works' if total == 1 else 'They work'} in {fields_}.")
+        sentences.append(f"{'It works' if total == 1 else 'They work'} in {fields_}.")
     elif fields_:
-        who = "member named in this letter works" if named == 1 else "members named in this letter work"
-        said.append(f"The {who} in {fields_}.")
-    return said
+        subject = "member named in this letter works" if named == 1 else "members named in this letter work"
+        sentences.append(f"The {subject} in {fields_}.")
+    return sentences
 
 
-def _english_flagship(one: Mapping[str, Any], language: str) -> str:
-    works = [f"“{work['titles'].get(language) or work['title']}”" for work in one["works"]]
-    return _in(one["names"], language) + (f" ({', '.join(works)})" if works else "")
+def _english_flagship(flagship: Mapping[str, Any], language: str) -> str:
+    works = [f"“{work['titles'].get(language) or work['title']}”" for work in flagship["works"]]
+    return _in(flagship["names"], language) + (f" ({', '.join(works)})" if works else "")
 
 
 def _list(items: Sequence[str]) -> str:
-    """A, B and C; with semicolons where a name has a comma of its own."""
+    """Join items as "A, B and C", using semicolons if any item contains a comma."""
     if len(items) < 3:
         return " and ".join(items)
-    if any("," in one for one in items):
+    if any("," in item for item in items):
         return f"{'; '.join(items[:-1])}; and {items[-1]}"
     return f"{', '.join(items[:-1])} and {items[-1]}"
 
 
 def _japanese(coalition: Mapping[str, Any]) -> list[str]:
-    total, named, ships = coalition["total"], coalition["named"], coalition["flagships"]
-    among = _japanese_list([_japanese_flagship(one) for one in ships])
-    if ships and len(ships) == total:
-        said = [f"本書を承認した会員は、{among}です。"]
+    total, named, flagships = coalition["total"], coalition["named"], coalition["flagships"]
+    among = _japanese_list([_japanese_flagship(flagship) for flagship in flagships])
+    if flagships and len(flagships) == total:
+        sentences = [f"本書を承認した会員は、{among}です。"]
     elif total:
-        said = [f"本書は、{f'{among}を含む' if ships else ''}{total:,}会員が承認しました。"]
+        sentences = [f"本書は、{f'{among}を含む' if flagships else ''}{total:,}会員が承認しました。"]
     else:
-        said = [f"本書は、{f'{among}を含む' if ships else ''}会員の承認を得たものです。"]
-    fields_ = _japanese_list([_in(one, "ja") for one in coalition["categories"]])
+        sentences = [f"本書は、{f'{among}を含む' if flagships else ''}会員の承認を得たものです。"]
+    fields_ = _japanese_list([_in(category, "ja") for category in coalition["categories"]])
     if fields_:
         whose = "会員" if named == total else "本書に名称を掲げる会員"
-        said.append(f"{whose}の事業分野は、{fields_}です。")
-    return said
+        sentences.append(f"{whose}の事業分野は、{fields_}です。")
+    return sentences
 
 
-def _japanese_flagship(one: Mapping[str, Any]) -> str:
-    works = [f"『{work['titles'].get('ja') or work['title']}』" for work in one["works"]]
-    return _in(one["names"], "ja") + (f"（{''.join(works)}）" if works else "")
+def _japanese_flagship(flagship: Mapping[str, Any]) -> str:
+    works = [f"『{work['titles'].get('ja') or work['title']}』" for work in flagship["works"]]
+    return _in(flagship["names"], "ja") + (f"（{''.join(works)}）" if works else "")
 
 
 def _japanese_list(items: Sequence[str]) -> str:
@@ -209,5 +221,5 @@ def _japanese_list(items: Sequence[str]) -> str:
 
 
 def _in(texts: Text, language: str) -> str:
-    """The text in this language, or the first there is; empty where there is none."""
+    """Return the text in *language*, falling back to the first available one or an empty string."""
     return texts.get(language) or next(iter(texts.values()), "")

@@ -1,6 +1,6 @@
-"""Use cases: what staff may change of a vote that runs. Its deadline moves on, and members see less.
+"""Extend an open round's deadline or restrict its visibility.
 
-Never the other way: a member that counted on the deadline, or on not being seen, must not be deceived.
+Neither change can be reversed, because members rely on the deadline and on the privacy they were promised.
 """
 
 from __future__ import annotations
@@ -27,18 +27,19 @@ from portal.signoffs.rounds.closing import MAX_REASON
 from portal.signoffs.tally import round_row
 
 STRICTNESS: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
-"""What members see of each other, from the most to the least."""
+"""Visibility levels, from least to most restrictive."""
 
 
 def extend_round(
     session: Session, act: Actor, *, round_id: str, deadline: datetime, reason: str, shown: datetime
 ) -> RoundView:
-    """Move the deadline of an open round on, and tell everybody on the roll.
+    """Extend an open round's deadline and notify every member on the roll.
 
-    *deadline* is aware; *shown* is the deadline that was on the screen. Under the round's lock: a worker
-    that closes the round at this moment was first, or finds the new deadline. Raises `Conflict` where the
-    deadline has passed or the round is over, `StaleDataError` where somebody else has moved it, `ValidationError` for a
-    deadline that is not later or a missing reason.
+    *deadline* must be timezone-aware. *shown* is the deadline that was displayed. The round's lock prevents a
+    race condition with the worker, which either closes the round first or sees the new deadline.
+
+    Raises `Conflict` if the deadline has passed or the round has ended, `StaleDataError` if someone else has
+    changed the deadline, and `ValidationError` if the new deadline is not later or the reason is missing.
     """
     require_permission(act, Permission.round_change)
     row = db.lock(session, Round, round_id)
@@ -83,9 +84,9 @@ def _require_running(view: RoundView, act: Actor) -> None:
         raise Conflict(msg("A newer revision was published; this vote takes no answers any more."))
 
 
-def _refuse_bad(now: datetime, wanted: datetime, reason: str) -> None:
+def _refuse_bad(current: datetime, requested: datetime, reason: str) -> None:
     problems = []
-    if wanted <= now:
+    if requested <= current:
         problems.append(FieldError("deadline", msg("The new deadline must be later than the present one.")))
     if not reason or len(reason) > MAX_REASON:
         problems.append(
@@ -96,12 +97,12 @@ def _refuse_bad(now: datetime, wanted: datetime, reason: str) -> None:
 
 
 def extensions(session: Session, round_ids: Iterable[str]) -> Mapping[str, tuple[Extension, ...]]:
-    """How the deadlines of these rounds were moved, in order; rounds whose deadline stayed are left out."""
-    found: dict[str, tuple[Extension, ...]] = {}
+    """Return each round's deadline extensions in order, omitting rounds that have none."""
+    by_round: dict[str, tuple[Extension, ...]] = {}
     for row in _changes(session, tuple(round_ids)):
-        one = Extension(row.earlier, row.later, row.reason, row.at)
-        found[row.round_id] = (*found.get(row.round_id, ()), one)
-    return found
+        extension = Extension(row.earlier, row.later, row.reason, row.at)
+        by_round[row.round_id] = (*by_round.get(row.round_id, ()), extension)
+    return by_round
 
 
 @db.prepared
@@ -111,10 +112,10 @@ def _changes(round_ids: tuple[str, ...]) -> sa.Select[DeadlineChange]:
 
 
 def early_demands(session: Session, act: Actor, *, round_id: str, until: date) -> Mapping[int, date]:
-    """The demands of the letter, by number, that are due on or before *until*: while its members vote."""
+    """Return the due dates, by demand number, of the letter's demands due on or before *until*."""
     require_permission(act, Permission.round_change)
     document = drafting.revision_of(session, round_row(session, round_id).revision_id).document
-    sections = next(iter(document.sections.values()))  # all languages have the same demands
+    sections = next(iter(document.sections.values()))  # Every language has the same demands.
     return {
         block.number: block.deadline
         for section in sections
@@ -124,9 +125,9 @@ def early_demands(session: Session, act: Actor, *, round_id: str, until: date) -
 
 
 def show_less(session: Session, act: Actor, *, round_id: str, visibility: Visibility) -> RoundView:
-    """From now on members see less of each other. Raises `Conflict` where it would be more.
+    """Restrict what members can see of each other. Raises `Conflict` if *visibility* would reveal more.
 
-    Members sign on the understanding that nobody sees more of them than was said when the vote opened.
+    Members sign on the understanding that no more is revealed than was stated when the round opened.
     """
     require_permission(act, Permission.round_change)
     row = db.lock(session, Round, round_id)

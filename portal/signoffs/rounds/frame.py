@@ -1,9 +1,8 @@
-"""The frame of a letter: what is printed around its text. Frozen with the round, so that it is signed too.
+"""Build a letter's frame: the cover data that is printed around its text and frozen with the round.
 
-A letter says more than its revision does: to whom it goes, from whom it comes, in which order the
-members stand, what it encloses. All that may change in the campaign at any time; in a round it must
-not. So it is written down when the round opens, shown to whoever signs, and the letter is issued from
-what was written down (DESIGN §3.2: what you saw is what you signed).
+The addressee, sender, signatory order and exhibits are not part of a revision and can change in the campaign
+at any time. They are therefore captured when the round opens and shown to each signer, and the letter is
+issued from that snapshot (invariant 2).
 """
 
 from __future__ import annotations
@@ -32,9 +31,9 @@ FORMAT: Final = "rensho/frame/1"
 
 
 def coalition_now(session: Session, letter: LetterView, lines: Iterable[RollLine]) -> coalition.Bound | None:
-    """Whom the brief wants named as examples, found on the roll; None if it says nothing of that."""
-    wanted = letter.brief.get("coalition")
-    if wanted is None:
+    """Resolve the brief's coalition settings against the roll, or return None if it has none."""
+    config = letter.brief.get("coalition")
+    if config is None:
         return None
     roll = {line.member_id: line for line in lines}
 
@@ -46,19 +45,22 @@ def coalition_now(session: Session, letter: LetterView, lines: Iterable[RollLine
                 (member_id,), row.title, {language: title for language, title in titles.items() if title}
             )
 
-    return coalition.bind(wanted, {member: line.names for member, line in roll.items()}, listed)
+    return coalition.bind(config, {member: line.names for member, line in roll.items()}, listed)
 
 
 def frame_now(session: Session, act: Actor, letter: LetterView, lines: Iterable[RollLine]) -> dict[str, Any]:
-    """The frame as campaign, association and exhibits stand now; whoever freezes it holds the campaign.
+    """Build the frame from the current campaign, association and exhibits.
 
-    JSON: ``association`` (names, address lines and contact), ``addressee`` (names, office, person,
-    address lines), ``delivery``, ``order`` (the rule), ``exhibits`` (number, title, url, captured_at in
-    RFC 3339, sha256, note); texts by language. Where there are any, pictures
-    (`portal.lib.pdf.images.described`): ``logo`` and ``stamp`` of the association, ``picture`` of an exhibit.
-    Where the brief has them, ``paper``, ``translation`` and ``coalition`` too
-    (`portal.signoffs.rounds.coalition.bind`). A supplement has the frame of its letter, without those who stand
-    out there, and ``supplements`` (reference, date).
+    To freeze the result, the caller must hold the campaign's lock. It is JSON, with texts keyed by language:
+
+    - ``association``: names, address lines, contact, and any ``logo`` and ``stamp``.
+    - ``addressee``: names, office, person and address lines.
+    - ``delivery``, and ``order`` (the signatory order rule).
+    - ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note and any ``picture``.
+    - ``paper``, ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
+
+    Images are described as in `portal.lib.pdf.images`. A supplement reuses the original letter's frame
+    without ``coalition`` and adds ``supplements`` (reference and date).
     """
     if first := letter.supplements:
         same = dict(session.get_one(Round, first.round_id).frame)
@@ -89,42 +91,42 @@ def frame_now(session: Session, act: Actor, letter: LetterView, lines: Iterable[
         "order": str(campaign.order_rule),
         "exhibits": [
             {
-                "number": one.number,
-                "title": dict(one.title),
-                "url": one.url,
-                "captured_at": one.captured_at.strftime("%Y-%m-%dT%H:%M:%SZ"),
-                "sha256": one.sha256,
-                "note": dict(one.note) or None,
-                **({"picture": dict(one.picture)} if one.picture else {}),
+                "number": exhibit.number,
+                "title": dict(exhibit.title),
+                "url": exhibit.url,
+                "captured_at": exhibit.captured_at.strftime("%Y-%m-%dT%H:%M:%SZ"),
+                "sha256": exhibit.sha256,
+                "note": dict(exhibit.note) or None,
+                **({"picture": dict(exhibit.picture)} if exhibit.picture else {}),
             }
-            for one in evidence.exhibits(session, letter.campaign_id)
+            for exhibit in evidence.exhibits(session, letter.campaign_id)
         ],
-        # With a salt: nobody finds out by trying which works were digested (`kept`).
+        # The salt prevents guessing the featured works from the digest in `redact_frame`.
         **({} if bound is None else {"coalition": {**bound.wanted, "salt": secrets.token_hex(16)}}),
     }
 
 
 def kept(frame: Mapping[str, Any]) -> dict[str, Any]:
-    """The frame as whoever signs keeps it: of ``coalition`` only the digest.
+    """Return the frame for a signer's receipt, with ``coalition`` replaced by its digest.
 
-    The members are competitors: which works of the others stand out is nothing that one of them takes home.
+    Members are competitors and must not learn which of each other's works are featured.
     """
-    found = frame.get("coalition")
-    return dict(frame) if found is None else {**frame, "coalition": digest_of(found)}
+    config = frame.get("coalition")
+    return dict(frame) if config is None else {**frame, "coalition": digest_of(config)}
 
 
 def frame_digest(frame: Mapping[str, Any]) -> str:
-    """The digest that whoever signs was shown."""
+    """Return the digest of the redacted frame, as displayed to signers."""
     return digest_of(kept(frame))
 
 
 def unsalted_digest(frame: Mapping[str, Any]) -> str:
-    """A digest that the same frame always has. For staff only, who may see all of it."""
-    found = frame.get("coalition")
-    bare = None if found is None else {key: value for key, value in found.items() if key != "salt"}
-    return digest_of({**frame, "coalition": bare})
+    """Return a deterministic digest of the frame. Unsalted, so show it only to staff."""
+    config = frame.get("coalition")
+    unsalted = None if config is None else {key: value for key, value in config.items() if key != "salt"}
+    return digest_of({**frame, "coalition": unsalted})
 
 
 def order_sentence(frame: Mapping[str, Any]) -> LazyMessage:
-    """The order in which the members are named, in words."""
+    """Describe the order in which the members are listed."""
     return names.rule_sentence(frame["order"])

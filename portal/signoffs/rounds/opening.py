@@ -1,4 +1,4 @@
-"""Use case: opening a vote. What it would mean stands in `portal.signoffs.rounds.preview`."""
+"""Open a voting round. See `portal.signoffs.rounds.preview` for the preview shown beforehand."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from portal.signoffs.rounds.roll import Rule, bound_rule, facts_now, roll_digest
 
 MAX_OFFICERS: Final = 20
 MAX_REASON: Final = 2_000
-"""Characters of a reason."""
+"""Maximum length of a reason, in characters."""
 
 MOVED: Final[Mapping[str, LazyMessage]] = {
     "revision": msg(
@@ -48,7 +48,7 @@ MOVED: Final[Mapping[str, LazyMessage]] = {
         "them again before you open the vote."
     ),
 }
-"""What a refusal says, by the part of `Seen` that is not what it was."""
+"""Error message for each field of `OpeningDigests` that has changed since the preview."""
 
 
 def open_round(
@@ -63,17 +63,19 @@ def open_round(
     seen: Seen | None = None,
     seal: readiness.SealFacts | None = None,
 ) -> RoundView:
-    """Put the letter's latest revision to the vote of the members that have joined the campaign.
+    """Open a round on the letter's latest revision for the members that have joined the campaign.
 
-    *rule* is anything `portal.signoffs.quorum.evaluation.parse_rule` reads, members named by id; *deadline* is
-    aware. Roll, rule, revision, frame, works submissions and consent texts are frozen with digests.
-    *seen* is what was on the screen of whoever opens it (`portal.signoffs.rounds.preview`): nothing else is opened.
-    *seal* is the key that the letter would be sealed with, where the caller knows it.
+    The roll, rule, revision, frame, works submissions and consent wording are frozen with their digests.
 
-    Raises `ValidationError` for a bad rule, `Conflict` with what stops the round, `StaleDataError` where *seen* has moved.
+    *rule* is anything that `parse_rule` accepts, with members named by id. *deadline* must be timezone-aware.
+    *seen* holds the digests from the preview, if there was one. *seal* describes the sealing key, if the
+    caller knows it.
+
+    Raises `ValidationError` for an invalid rule, `Conflict` if a readiness check blocks the round, and
+    `StaleDataError` if anything in *seen* has changed.
     """
     require_permission(act, Permission.round_open)
-    # Held, so that nobody leaves, and addressee and exhibits stay, between our reading and our writing.
+    # Lock the campaign so that its participants, addressee and exhibits cannot change before they are frozen.
     campaigns.lock_campaign(session, drafting.letter_of(session, letter_id).campaign_id)
     letter = drafting.hold(session, letter_id)
     lines = roll_now(session, letter)
@@ -83,10 +85,10 @@ def open_round(
             [FieldError("officers_needed", msg("At least one officer countersigns, 20 at most."))]
         )
     deadline = deadline.astimezone(UTC)
-    around = frame.frame_now(session, act, letter, lines)
+    letter_frame = frame.frame_now(session, act, letter, lines)
     if seen is not None:
         terms = Terms(deadline, visibility, officers_needed)
-        _require_seen(seen, seen_now(letter, lines, bound, around, terms))
+        _require_seen(seen, seen_now(letter, lines, bound, letter_frame, terms))
     facts = facts_now(
         session, act, letter, lines, bound, deadline, officers_needed=officers_needed, seal=seal
     )
@@ -106,8 +108,8 @@ def open_round(
         consent_texts=texts,
         consent_digest=consents.consent_digest(texts),
         roll_digest=roll_digest(lines),
-        frame=around,
-        frame_digest=frame.frame_digest(around),
+        frame=letter_frame,
+        frame_digest=frame.frame_digest(letter_frame),
         visibility=visibility,
         officers_needed=officers_needed,
         deadline=deadline,
@@ -127,7 +129,7 @@ def open_round(
 
 
 def _require_seen(seen: Seen, now: Seen) -> None:
-    """What you saw is what you open (DESIGN §3.2, for staff)."""
+    """Raise `StaleDataError` if anything has changed since the preview (invariant 2, applied to staff)."""
     for name, digest in vars(now).items():
         if getattr(seen, name) != digest:
             raise StaleDataError(MOVED[name])

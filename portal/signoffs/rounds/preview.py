@@ -1,8 +1,8 @@
-"""What opening a vote would mean, before anybody presses the button. Reads only.
+"""Preview a round before it is opened. Read-only.
 
-Staff sees the cost first: who votes and who does not, what each lacks, whose earlier approval stops
-counting, what is fixed. The digests of all that go with the form, and `portal.signoffs.rounds.opening` opens only
-what they stand for.
+The preview shows who can and cannot vote, what each member still lacks, which earlier approvals stop counting
+and what will be frozen. Its digests are posted with the form, and `open_round` rejects the request if they no
+longer match.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from portal.signoffs.rounds.roll import Rule, bound_rule, facts_now, roll_digest
 
 @dataclass(frozen=True)
 class Terms:
-    """How a vote is held: what the association chooses besides the rule. ``deadline`` is aware."""
+    """A round's settings other than the quorum rule. ``deadline`` is timezone-aware."""
 
     deadline: datetime
     visibility: Visibility = Visibility.nothing
@@ -43,7 +43,7 @@ class Terms:
 
     @property
     def digest(self) -> str:
-        """Of the terms as JSON."""
+        """The digest of the terms as JSON."""
         return digest_of(
             {
                 "deadline": self.deadline.astimezone(UTC).isoformat(),
@@ -55,7 +55,7 @@ class Terms:
 
 @dataclass(frozen=True)
 class Seen:
-    """The digests of what a vote would be opened on; ``frame`` without the salt that each freezing adds."""
+    """Digests of everything that a round would open with. ``frame`` excludes the random salt."""
 
     revision: str
     roll: str
@@ -67,7 +67,7 @@ class Seen:
 
 @dataclass(frozen=True)
 class Entitled:
-    """A member that would be on the roll, with what it still lacks and what that means."""
+    """A member that would be on the roll, with warnings about what it still lacks."""
 
     line: RollLine
     lacks: tuple[LazyMessage, ...]
@@ -75,7 +75,7 @@ class Entitled:
 
 @dataclass(frozen=True)
 class Absent:
-    """A member that was asked and does not vote: why, since when, and its own words if it gave any."""
+    """An invited member that would not be on the roll: why, since when, and any reason that it gave."""
 
     member_id: str
     names: Mapping[str, str]
@@ -87,7 +87,7 @@ class Absent:
 
 @dataclass(frozen=True)
 class Earlier:
-    """A member's latest approval in an earlier vote on the letter. It counts for nothing in a new one."""
+    """A member's latest approval in an earlier round on the letter. It does not count in a new round."""
 
     names: Mapping[str, str]
     reading: str
@@ -100,7 +100,7 @@ class Earlier:
 
 @dataclass(frozen=True)
 class Outlook:
-    """All of it. ``rule`` has members by id; ``zones``: the members' time zones, each with whose it is."""
+    """The preview of a round. ``rule`` names members by id; ``zones`` lists member names by time zone."""
 
     items: tuple[CheckResult, ...]
     rule: Mapping[str, Any]
@@ -119,7 +119,7 @@ class Outlook:
 
     @property
     def lines(self) -> tuple[RollLine, ...]:
-        return tuple(one.line for one in self.roll)
+        return tuple(member.line for member in self.roll)
 
     @property
     def voters(self) -> tuple[Voter, ...]:
@@ -129,12 +129,12 @@ class Outlook:
 def outlook(
     session: Session, act: Actor, *, letter_id: str, rule: Rule, terms: Terms, seal: SealFacts | None = None
 ) -> Outlook:
-    """What opening would mean now. Changes nothing. Raises `Invalid` for a bad rule."""
+    """Preview the round that would open now. Raises `ValidationError` for an invalid rule."""
     require_permission(act, Permission.round_open)
     letter = drafting.letter(session, act, letter_id=letter_id)
     lines = roll_now(session, letter)
     bound = bound_rule(rule, lines)
-    around = frame.frame_now(session, act, letter, lines)
+    letter_frame = frame.frame_now(session, act, letter, lines)
     facts = facts_now(
         session, act, letter, lines, bound, terms.deadline, officers_needed=terms.officers_needed, seal=seal
     )
@@ -142,13 +142,15 @@ def outlook(
         items=readiness.check(facts),
         rule=bound,
         sentence=rule_sentence(bound, {line.member_id: line.names for line in lines}),
-        roll=tuple(Entitled(line, _lacks(one)) for line, one in zip(lines, facts.roll, strict=True)),
+        roll=tuple(
+            Entitled(line, _lacks(member_facts)) for line, member_facts in zip(lines, facts.roll, strict=True)
+        ),
         absent=_absent(session, letter.campaign_id),
         earlier=_earlier(session, letter, lines),
         zones=_zones(session, lines, terms.deadline),
         revision_id=letter.latest.id if letter.latest else None,
-        frame=around,
-        seen=seen_now(letter, lines, bound, around, terms),
+        frame=letter_frame,
+        seen=seen_now(letter, lines, bound, letter_frame, terms),
     )
 
 
@@ -159,7 +161,7 @@ def seen_now(
     around: Mapping[str, Any],
     terms: Terms,
 ) -> Seen:
-    """The digests of what a vote would be opened on."""
+    """Return the digests of everything that a round would open with."""
     return Seen(
         revision=letter.latest.digest if letter.latest else "",
         roll=roll_digest(lines),
@@ -170,11 +172,11 @@ def seen_now(
     )
 
 
-# --- who votes, and who does not ---------------------------------------------------------------------
+# --- Eligible and ineligible members ---
 
 
 def _lacks(facts: RollFacts) -> tuple[LazyMessage, ...]:
-    """What a member on the roll lacks, each with what that means."""
+    """Return warnings about a member's missing signatory or works list."""
     lacks = []
     if not facts.has_signatory:
         lacks.append(
@@ -208,31 +210,35 @@ _WHY = {
 
 
 def _absent(session: Session, campaign_id: str) -> tuple[Absent, ...]:
-    asked = [one for one in campaigns.participants(session, campaign_id) if one.state != "joined"]
-    known = members.members(session, [one.member_id for one in asked])
+    not_joined = [
+        participant
+        for participant in campaigns.participants(session, campaign_id)
+        if participant.state != "joined"
+    ]
+    registry = members.members(session, [participant.member_id for participant in not_joined])
     return tuple(
         sorted(
             (
                 Absent(
-                    one.member_id,
-                    known[one.member_id].names,
-                    known[one.member_id].reading,
-                    _WHY[str(one.state)],
-                    one.answered_at or one.invited_at,
-                    one.reason,
+                    participant.member_id,
+                    registry[participant.member_id].names,
+                    registry[participant.member_id].reading,
+                    _WHY[str(participant.state)],
+                    participant.answered_at or participant.invited_at,
+                    participant.reason,
                 )
-                for one in asked
+                for participant in not_joined
             ),
-            key=lambda one: one.reading,
+            key=lambda member: member.reading,
         )
     )
 
 
-# --- what it costs --------------------------------------------------------------------------------
+# --- Earlier approvals and time zones ---
 
 
 def _earlier(session: Session, letter: drafting.LetterView, lines: Iterable[RollLine]) -> tuple[Earlier, ...]:
-    """Who approved in an earlier vote on this letter, each with its latest approval, by name."""
+    """Return each member's latest approval in an earlier round on this letter, sorted by name reading."""
     rows = session.execute(
         sa.select(Signoff.member_id, Signoff.decision, Round.number, Signoff.act)
         .join(Round, Signoff.round_id == Round.id)
@@ -245,31 +251,39 @@ def _earlier(session: Session, letter: drafting.LetterView, lines: Iterable[Roll
         for (member, number), (decision, act) in last.items()
         if decision in {Decision.approve, Decision.approve_with_reservation}
     }
-    known, roll = members.members(session, approvals), {line.member_id for line in lines}
-    found = []
+    registry, roll = members.members(session, approvals), {line.member_id for line in lines}
+    results = []
     for member, (number, digest) in approvals.items():
         text = tally.text_of(session, letter.id, digest)
         same = letter.latest is not None and digest == letter.latest.digest
-        found.append(
+        results.append(
             Earlier(
-                known[member].names, known[member].reading, number, text.number, text.id, same, member in roll
+                registry[member].names,
+                registry[member].reading,
+                number,
+                text.number,
+                text.id,
+                same,
+                member in roll,
             )
         )
-    return tuple(sorted(found, key=lambda one: one.reading))
+    return tuple(sorted(results, key=lambda approval: approval.reading))
 
 
 def _zones(
     session: Session, lines: Iterable[RollLine], at: datetime
 ) -> dict[str, tuple[Mapping[str, str], ...]]:
-    """In which time zones members read the deadline: as signatories chose, else as the country has it."""
+    """Group members by their signatories' time zones, falling back to the zone of the member's country."""
     lines = tuple(lines)
     seats = members.live_seats_of(session, (line.member_id for line in lines), Role.signatory)
-    people = identity.people(session, {seat.person_id for ones in seats.values() for seat in ones})
-    found: dict[str, list[Mapping[str, str]]] = {}
+    people = identity.people(
+        session, {seat.person_id for member_seats in seats.values() for seat in member_seats}
+    )
+    by_zone: dict[str, list[Mapping[str, str]]] = {}
     for line in lines:
         chosen = {people[seat.person_id].timezone for seat in seats.get(line.member_id, ())}
         for zone in sorted(
             {zone or zone_of_country(line.country, at) or "" for zone in chosen or {None}} - {""}
         ):
-            found.setdefault(zone, []).append(line.names)
-    return {zone: tuple(names) for zone, names in sorted(found.items())}
+            by_zone.setdefault(zone, []).append(line.names)
+    return {zone: tuple(names) for zone, names in sorted(by_zone.items())}

@@ -1,4 +1,4 @@
-"""May a round open? A list of what was looked at, each with one sentence and the place to fix it. Pure."""
+"""Readiness checks for opening a round. Each result has a message and points to where to fix it."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from portal.signoffs.quorum.evaluation import Names, joined
 __all__ = ["CheckResult", "Facts", "RollFacts", "Severity", "check", "may_open"]
 
 SHORTEST: Final = timedelta(hours=1)
-"""A round that is open for less is a mistake in the form, most of the time in the time zone."""
+"""The minimum length of a round. Anything shorter is a mistake, usually in the time zone."""
 AFTERWARDS: Final = timedelta(days=14)
-"""What officers may take after the deadline to countersign, and staff to issue the letter."""
+"""Time allowed after the deadline for countersigning and issuing the letter."""
 
 
 @dataclass(frozen=True)
 class RollFacts:
-    """What is known of one member that would be on the roll."""
+    """Facts about one member that would be on the roll."""
 
     names: Mapping[str, str]
     has_signatory: bool
@@ -32,7 +32,7 @@ class RollFacts:
 
 @dataclass(frozen=True)
 class SealFacts:
-    """The key that would seal the letter: until when (UTC) it is valid, and what is wrong now."""
+    """The sealing key's expiry time (UTC) and its current problem, if any."""
 
     until: datetime
     problem: LazyMessage | None = None
@@ -40,34 +40,34 @@ class SealFacts:
 
 @dataclass(frozen=True)
 class Facts:
-    """Everything the check looks at; times in UTC."""
+    """The input to the readiness checks. Times are UTC."""
 
     at: datetime
     deadline: datetime
     abandoned: bool
     revision: int | None
     text: tuple[CheckResult, ...]
-    """What `portal.drafting.readiness.checks` says of the revision's text."""
+    """Results of `portal.drafting.readiness.checks` for the revision's text."""
     open_round: bool
     carried_round: bool
     roll: tuple[RollFacts, ...]
     reachable: bool
-    """Whether the rule is reached when everybody on the roll approves."""
+    """Whether the quorum is met if every member on the roll approves."""
     officers_needed: int
     officers: int
-    """Officers of the association whose authority is verified."""
+    """The number of officers whose authority is verified."""
     officers_free: int
-    """Those of them who may countersign if whoever looks opens the vote (`portal.signoffs.rounds.separation_of_duties`)."""
+    """How many of them separation of duties would allow to countersign if the actor opened the round."""
     unsettled: int
-    """Titles of those on the roll of which nobody knows yet whose they are."""
+    """The number of titles on the members' lists whose ownership is unresolved."""
     strangers: tuple[str, ...] = ()
-    """Names and titles that the brief wants as examples and nobody on the roll has."""
+    """Flagship names and titles in the brief that match nothing on the roll."""
     seal: SealFacts | None = None
-    """None: whoever looks does not know the seal."""
+    """None if the caller has no information about the seal."""
 
 
 def check(facts: Facts) -> tuple[CheckResult, ...]:
-    """All items, in the order in which they are best dealt with."""
+    """Run all checks and return the results in the order in which to address them."""
     return (*_letter(facts), *_roll(facts), *_round(facts))
 
 
@@ -80,15 +80,15 @@ def _letter(facts: Facts) -> tuple[CheckResult, ...]:
     revision = CheckResult(
         "revision", Severity.good, msg("Revision %(n)s is put to the vote.", n=facts.revision)
     )
-    found = tuple(
-        one
-        for one in facts.text
-        # Who is missing among the examples is said below, with the works.
-        if one.standing is not Severity.good and not (one.code == "flagships" and facts.strangers)
+    problems = tuple(
+        result
+        for result in facts.text
+        # Unmatched flagships are reported by the roll checks instead.
+        if result.standing is not Severity.good and not (result.code == "flagships" and facts.strangers)
     )
     return (
         revision,
-        *(found or (CheckResult("text", Severity.good, msg("The text has all that a letter needs.")),)),
+        *(problems or (CheckResult("text", Severity.good, msg("The text has all that a letter needs.")),)),
     )
 
 
@@ -101,23 +101,23 @@ def _roll(facts: Facts) -> tuple[CheckResult, ...]:
             "roll", Severity.good, msg_plural("%(n)s member votes.", "%(n)s members vote.", len(facts.roll))
         )
     ]
-    mute = [one for one in facts.roll if not one.has_signatory]
-    if mute:
+    without_signatory = [member for member in facts.roll if not member.has_signatory]
+    if without_signatory:
         items.append(
             CheckResult(
                 "signatories",
                 Severity.mind,
-                msg("Nobody may sign yet for: %(names)s.", names=_names(mute)),
+                msg("Nobody may sign yet for: %(names)s.", names=_names(without_signatory)),
                 "members",
             )
         )
-    workless = [one for one in facts.roll if one.submission in {None, "returned"}]
-    if workless:
+    without_works = [member for member in facts.roll if member.submission in {None, "returned"}]
+    if without_works:
         items.append(
             CheckResult(
                 "works",
                 Severity.mind,
-                msg("Still without a works list: %(names)s.", names=_names(workless)),
+                msg("Still without a works list: %(names)s.", names=_names(without_works)),
                 "works",
             )
         )
@@ -135,7 +135,7 @@ def _roll(facts: Facts) -> tuple[CheckResult, ...]:
             "The brief wants %(names)s as examples; no member that votes has these names or lists these "
             "works, so the letter will not mention them.",
             len(facts.strangers),
-            names=joined([msg("“%(name)s”", name=one) for one in facts.strangers], together=True),
+            names=joined([msg("“%(name)s”", name=name) for name in facts.strangers], together=True),
         )
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     return tuple(items)
@@ -160,7 +160,7 @@ def _round(facts: Facts) -> tuple[CheckResult, ...]:
 
 
 def _seal(facts: Facts) -> Iterator[CheckResult]:
-    """A letter that all have signed and nothing can seal is no letter; a new certificate takes weeks."""
+    """Check that the seal will still be valid at issuance, since a new certificate takes weeks to get."""
     if facts.seal is None:
         return
     if facts.seal.problem is not None:
@@ -176,7 +176,7 @@ def _seal(facts: Facts) -> Iterator[CheckResult]:
 
 
 def _officers(facts: Facts) -> Iterator[CheckResult]:
-    """Their number is fixed when the vote opens: found out later, all members would have signed in vain."""
+    """Check that enough officers can countersign. The number required is fixed when the round opens."""
     if facts.officers < facts.officers_needed:
         sentence = msg(
             "Officers who have to countersign: %(needed)s. Officers whose authority is verified: %(n)s. Seat "
@@ -197,11 +197,11 @@ def _officers(facts: Facts) -> Iterator[CheckResult]:
 
 
 def _names(roll: list[RollFacts]) -> LazyMessage:
-    """At most five names, then how many more."""
-    shown: list[LazyMessage] = [Names("—", names=one.names) for one in roll[:5]]
-    sentence = shown[0]
-    for one in shown[1:]:
-        sentence = msg("%(first)s, %(second)s", first=sentence, second=one)
+    """List up to five names, followed by a count of the rest."""
+    names: list[LazyMessage] = [Names("—", names=member.names) for member in roll[:5]]
+    sentence = names[0]
+    for name in names[1:]:
+        sentence = msg("%(first)s, %(second)s", first=sentence, second=name)
     if len(roll) > 5:
         return msg_plural(
             "%(names)s and %(n)s more", "%(names)s and %(n)s more", len(roll) - 5, names=sentence

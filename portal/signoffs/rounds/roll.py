@@ -1,4 +1,4 @@
-"""The roll as it would be if a vote opened now, and all that decides whether one may open. Reads only."""
+"""Build the roll for a new round and collect the facts for its readiness checks. Read-only."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ Rule = str | Mapping[str, Any]
 
 
 def roll_now(session: Session, letter: drafting.LetterView) -> tuple[RollLine, ...]:
-    """The members that have joined, each with its latest works submission, as the roll would be.
+    """Build the roll from the members that have joined, each with its latest works submission.
 
-    For a supplement only those that have not signed the letter: one company, one voice.
+    A supplement's roll excludes members that signed the original letter (invariant 1).
     """
     campaign_id = letter.campaign_id
     signed = set(letter.supplements.signed if letter.supplements else ())
     joined = sorted(
-        one.member_id
-        for one in campaigns.participants(session, campaign_id)
-        if one.state == "joined" and one.member_id not in signed
+        participant.member_id
+        for participant in campaigns.participants(session, campaign_id)
+        if participant.state == "joined" and participant.member_id not in signed
     )
     lines = []
     for member in members.roll_members(session, joined):
@@ -63,12 +63,12 @@ def roll_now(session: Session, letter: drafting.LetterView) -> tuple[RollLine, .
 
 
 def roll_row(line: RollLine) -> dict[str, Any]:
-    """A line as the database keeps it."""
+    """Return a roll line as `RollEntry` column values."""
     return dict(vars(line))
 
 
 def roll_digest(lines: tuple[RollLine, ...]) -> str:
-    """The digest of a roll: of its lines as JSON, by member id."""
+    """Return the digest of the roll's lines as JSON, sorted by member id."""
     return digest_of([roll_row(line) for line in sorted(lines, key=lambda line: line.member_id)])
 
 
@@ -83,7 +83,7 @@ def facts_now(
     officers_needed: int,
     seal: SealFacts | None = None,
 ) -> Facts:
-    """What `readiness.check` looks at."""
+    """Collect the input for `check_round_readiness`."""
     revision = drafting.latest_revision(session, letter.id)
     best = evaluate(rule, tally.voters(lines, {}), {line.member_id: VoteChoice.approve for line in lines})
     bound = frame.coalition_now(session, letter, lines)
@@ -115,7 +115,7 @@ def facts_now(
 
 
 def _submissions(lines: tuple[RollLine, ...]) -> dict[str, str]:
-    """The works lists from which the schedule would be made, by member id."""
+    """Return the ids of the submissions that would make up the schedule of works, by member id."""
     return {line.member_id: line.submission_id for line in lines if line.submission_id is not None}
 
 
@@ -129,7 +129,7 @@ def _roll_facts(session: Session, campaign_id: str, line: RollLine, has_signator
 
 
 def bound_rule(rule: Rule, lines: tuple[RollLine, ...]) -> dict[str, Any]:
-    """The parsed rule; it names members of the roll only. Raises `Invalid`."""
+    """Parse a rule. Raises `ValidationError` if it is invalid or names a member not on the roll."""
     ids = {line.member_id: line.member_id for line in lines}
     return bind_members(parse_rule(rule), ids)
 

@@ -1,8 +1,8 @@
-"""Officers and those who run a campaign are other people, where the association says so.
+"""Enforce separation of duties between running a vote and countersigning its letter.
 
-With its setting ``officers_apart``, whoever published or corrected the text, opened, extended or closed
-the vote, or answered or recorded something in it has done the secretariat's part, and does not countersign
-the same letter.
+If the association's ``officers_apart`` setting is on, a person may not countersign after publishing or
+correcting the text; opening, extending or closing the round; answering a reservation; or handling an offline
+answer.
 """
 
 from __future__ import annotations
@@ -28,21 +28,21 @@ from portal.signoffs.models import (
 
 
 def objection(session: Session, act: Actor, row: Round) -> LazyMessage | None:
-    """Why this person may not countersign the round's letter; None where nothing is against it."""
+    """Return the reason that the actor may not countersign this round, or None if they may."""
     if not _wanted(session, act):
         return None
-    part = _part_in(session, act.person_id, row)
-    if part is None:
+    involvement = _part_in(session, act.person_id, row)
+    if involvement is None:
         return None
     return msg(
         "%(part)s The association wants officers who had no part in running the campaign: have another "
         "officer countersign.",
-        part=part,
+        part=involvement,
     )
 
 
 def remaining(session: Session, act: Actor, officers: Collection[str], revision_id: str) -> frozenset[str]:
-    """Which of these people may countersign if *act* opens a vote on the revision now."""
+    """Return the *officers* who could countersign if the actor opened a round on this revision."""
     if not _wanted(session, act):
         return frozenset(officers)
     return frozenset(officers) - {drafting.published_by(session, revision_id), act.person_id}
@@ -62,14 +62,14 @@ def _part_in(session: Session, person_id: str | None, row: Round) -> LazyMessage
         return msg("You opened this vote.")
     if row.closed_by == person_id:
         return msg("You closed this vote.")
-    for deed, said in _deeds(row.id, person_id):
-        if session.scalar(sa.select(deed.exists())):
-            return said
+    for query, message in _deeds(row.id, person_id):
+        if session.scalar(sa.select(query.exists())):
+            return message
     return None
 
 
 def _deeds(round_id: str, person_id: str) -> tuple[tuple[sa.Select[str], LazyMessage], ...]:
-    """What somebody can have done in a running vote, each as a query for it and in words."""
+    """Return a (query, message) pair for each disqualifying action during a round."""
     return (
         (
             sa.select(Amendment.round_id).where(

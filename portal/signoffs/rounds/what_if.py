@@ -1,4 +1,4 @@
-"""A running vote counted as if some more members had approved. None of this is kept."""
+"""Simulate a round's result with hypothetical approvals. Read-only."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from portal.signoffs.quorum.shortfall import Fewest, fewest_more
 
 @dataclass(frozen=True)
 class Supposed:
-    """How a vote would stand. ``open``: who could still approve, each with what it said."""
+    """A simulated result. ``open`` lists the members that could still approve, with their current votes."""
 
     verdict: Verdict
     fewest: Fewest | None
@@ -28,31 +28,33 @@ class Supposed:
 
 
 def suppose(session: Session, act: Actor, *, round_id: str, approving: Collection[str]) -> Supposed:
-    """The vote as if the members *approving* (ids) had approved too. Changes nothing.
+    """Evaluate the round as if the members with the ids in *approving* had also approved. Staff only.
 
-    Ids of members that have approved already, or that are not on the roll, play no part. For staff alone.
+    Members that have already approved or are not on the roll are ignored.
     """
     require_permission(act, Permission.countersignature_read)
     row = session.get(Round, round_id)
     if row is None:
         raise NotFound
-    stand, lines = tally.current_signoffs(session, round_id, act.at), tally.roll(session, round_id)
+    signoffs, lines = tally.current_signoffs(session, round_id, act.at), tally.roll(session, round_id)
     votes: Mapping[str, VoteChoice] = {
-        member: one.voice for member, one in stand.items() if one.voice is not None
+        member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None
     }
-    done = (
+    approving_choices = (
         {VoteChoice.approve}
         if row.rule["reservations"] == "hold"
         else {VoteChoice.approve, VoteChoice.reserve}
     )
     waiting = tally.waiting(session, round_id, act.at)
-    said = {**{member: one.voice for member, one in waiting.items()}, **votes}
+    choices = {**{member: signoff.voice for member, signoff in waiting.items()}, **votes}
     missing = tuple(
-        (line, said.get(line.member_id)) for line in lines if votes.get(line.member_id) not in done
+        (line, choices.get(line.member_id))
+        for line in lines
+        if votes.get(line.member_id) not in approving_choices
     )
     chosen = frozenset(approving) & {line.member_id for line, _voice in missing}
-    supposed = {**votes, **dict.fromkeys(chosen, VoteChoice.approve)}
-    voters = tally.voters(lines, stand)
+    simulated = {**votes, **dict.fromkeys(chosen, VoteChoice.approve)}
+    voters = tally.voters(lines, signoffs)
     return Supposed(
-        evaluate(row.rule, voters, supposed), fewest_more(row.rule, voters, supposed), missing, chosen
+        evaluate(row.rule, voters, simulated), fewest_more(row.rule, voters, simulated), missing, chosen
     )
