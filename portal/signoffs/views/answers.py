@@ -1,4 +1,4 @@
-"""A member answers: the sign-off page, withdrawing, lifting a reservation, leaving the campaign."""
+"""Member pages: sign off, withdraw, lift a reservation and leave a campaign."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from portal.works import service as works
 
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))
 def sign(round_id: str) -> ResponseReturnValue:
-    """The sign-off page: text, name, works, consents, decision."""
+    """Show the sign-off page, and prepare or submit the member's answer."""
     act, form = current_actor(), SignForm().binds(round_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -52,14 +52,14 @@ def sign(round_id: str) -> ResponseReturnValue:
             problems = problems_of(error)
             if isinstance(error, StaleDataError):
                 form.take_back()
-                form.key.data = None  # what is sent next is another answer
+                form.key.data = None  # The next submission is a new answer and needs a new key.
     return _sign_page(act, round_id, form, problems)
 
 
 def _sign_page(
     act: Actor, round_id: str, form: SignForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
-    """The page with the form as it was sent and what is wrong with it; consents only to what is shown."""
+    """Render the sign-off page with any errors, clearing the consents if the content has changed."""
     ballot = db.read(service.ballot, act, round_id=round_id)
     view = ballot.round
     submission = db.read(
@@ -67,20 +67,20 @@ def _sign_page(
     )
     if submission is not None and submission.state == "returned":
         submission = None
-    # Who is on the roll reads the text of its vote, also after it has left the campaign.
+    # A member on the roll can read the round's text even after leaving the campaign.
     revision = db.read(lambda session, _act: drafting.revision_of(session, view.revision_id), act)
     codes = languages_first(revision.document.languages, language())
-    form.section.choices = [(one.id, one.heading) for one in revision.document.sections[codes[0]]]
-    shown = shown_now(view, submission.digest if submission else None)
+    form.section.choices = [(section.id, section.heading) for section in revision.document.sections[codes[0]]]
+    digests = shown_now(view, submission.digest if submission else None)
     signed = signed_revision(view.letter_id)
-    told = db.read(asked, act, view=view, member_id=ballot.line.member_id, shown=shown, signed=signed)
-    if told.prepared is not None and request.method == "GET":
-        form.fill(told.prepared.content)
-    now = {name: digest or "" for name, digest in shown.as_json().items()}
-    moved = show_now(form, now, MOVED)
-    if moved:
+    context = db.read(asked, act, view=view, member_id=ballot.line.member_id, shown=digests, signed=signed)
+    if context.prepared is not None and request.method == "GET":
+        form.fill(context.prepared.content)
+    now = {name: digest or "" for name, digest in digests.as_json().items()}
+    stale_errors = show_now(form, now, MOVED)
+    if stale_errors:
         form.take_back()
-    problems = with_(moved, problems)
+    problems = with_(stale_errors, problems)
     form.key.data = form.key.data or new_id()
     page = render_template(
         "signoffs/sign.html",
@@ -94,7 +94,7 @@ def _sign_page(
         problems=problems,
         takes=view.takes_acts(act.at),
         act=act,
-        asked=told,
+        asked=context,
         own_place=names.place_sentence(ballot.line, view.frame["order"]),
         printed=names.printed_names(ballot.line.names, ballot.line.language),
         behalf=db.read(as_it_stands, act, view=view, languages=codes),
@@ -103,14 +103,14 @@ def _sign_page(
 
 
 def _listed(act: Actor, submission_id: str) -> list[tuple[LazyMessage, int]]:
-    """How many works the submission lets be listed where, in words."""
-    found = db.read(lambda session, _act: works.listed_where(session, submission_id), act)
-    return [(works.LISTING_WORDS[one], number) for one, number in found.items()]
+    """Return the number of works in the submission for each listing choice, with its label."""
+    counts = db.read(lambda session, _act: works.listed_where(session, submission_id), act)
+    return [(works.LISTING_WORDS[listing], number) for listing, number in counts.items()]
 
 
 @route(bp, "/rounds/<round_id>/withdraw", Permission.signoff_withdraw, methods=("GET", "POST"))
 def withdraw(round_id: str) -> ResponseReturnValue:
-    """Take the answer back."""
+    """Withdraw the member's answer."""
     act, form = current_actor(), WithdrawForm().binds(round_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -128,11 +128,11 @@ def withdraw(round_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = problems_of(error)
     ballot = db.read(service.ballot, act, round_id=round_id)
-    does = withdrawing_now(ballot.round, act.at)
-    problems = with_(show_now(form, {"shown": does}, {"shown": WITHDRAWING_MOVED}), problems)
+    effect = withdrawing_now(ballot.round, act.at)
+    problems = with_(show_now(form, {"shown": effect}, {"shown": WITHDRAWING_MOVED}), problems)
     form.key.data = form.key.data or new_id()
     page = render_template(
-        "signoffs/withdraw.html", ballot=ballot, round=ballot.round, does=does, form=form, problems=problems
+        "signoffs/withdraw.html", ballot=ballot, round=ballot.round, does=effect, form=form, problems=problems
     )
     return page, 422 if problems or form.errors else 200
 
@@ -144,7 +144,7 @@ def withdraw(round_id: str) -> ResponseReturnValue:
     methods=("GET", "POST"),
 )
 def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
-    """Lift the own reservation."""
+    """Lift the member's reservation."""
     act, form = current_actor(), LiftForm().binds(reservation_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -172,7 +172,7 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/leave", Permission.campaign_leave, methods=("POST",))
 def leave(campaign_id: str) -> ResponseReturnValue:
-    """The member leaves the campaign, unless a vote keeps it there."""
+    """Leave the campaign, unless a round prevents it."""
     reason = request.form.get("reason", "")[:2_000]
     db.run(service.leave_campaign, current_actor(), campaign_id=campaign_id, reason=reason)
     return flash_and_redirect(msg("Your company has left the campaign."), "campaigns.index")

@@ -1,4 +1,4 @@
-"""What the pages of this room share: the blueprint, the words of their templates, how a refusal is shown."""
+"""The signoffs blueprint, its template helpers and shared form error handling."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ from portal.web.context import current_actor, language
 from portal.web.forms import Form
 
 bp = Blueprint("signoffs", __name__)
-bp.add_app_template_filter(in_words, "behalf")  # for the page of a published letter
+bp.add_app_template_filter(in_words, "behalf")  # Used by the published letter's page.
 
 
 @bp.context_processor
 def _words() -> dict[str, Any]:
-    """For the templates: the words of decisions and states, and which buttons are worth showing."""
+    """Provide templates with labels and a permission check for showing buttons."""
     return {
         "decisions": DECISIONS,
         "states": STATES,
@@ -45,21 +45,21 @@ def _words() -> dict[str, Any]:
 
 @bp.app_template_global()
 def signed_revision(letter_id: str) -> str | None:
-    """For every page that asks to read: the revision that the reader's company approved last."""
+    """Return the id of the last revision that the user's member approved, if any."""
     act = current_actor()
     return db.read(service.signed_revision, act, letter_id=letter_id) if act.member_id else None
 
 
 @bp.app_template_global()
 def extensions_of(round_id: str) -> tuple[Extension, ...]:
-    """For every page that names a deadline: how it was moved. Whoever sees the round may know."""
-    found = db.read(lambda session, _act: service.extensions(session, [round_id]), current_actor())
-    return found.get(round_id, ())
+    """Return a round's deadline extensions, which are visible to anyone who can see the round."""
+    by_round = db.read(lambda session, _act: service.extensions(session, [round_id]), current_actor())
+    return by_round.get(round_id, ())
 
 
 @bp.app_template_global()
 def takes_part(campaign_id: str) -> bool:
-    """Whether the reader sees all of the campaign; a company that has left keeps the votes it was in."""
+    """Return True if the user can see the whole campaign. A member that left sees only its rounds."""
     act = current_actor()
     return act.is_staff or db.read(
         lambda session, _act: campaigns.has_joined(session, campaign_id, act.member_id), act
@@ -68,15 +68,15 @@ def takes_part(campaign_id: str) -> bool:
 
 @bp.app_template_global()
 def kept_in(campaign_id: str) -> tuple[RoundView, LazyMessage] | None:
-    """For the campaign's page: the vote for which the reader's company cannot leave now, and why."""
+    """Return the round that prevents the user's member from leaving the campaign, and the reason."""
     vote = db.read(service.keeps_in, current_actor(), campaign_id=campaign_id)
     return None if vote is None else (vote, service.STAY[vote.state])
 
 
 def problems_of(error: PortalError) -> tuple[FieldError, ...]:
-    """A refusal as problems to show above the form that is kept.
+    """Convert an error to a list of errors to display above the form.
 
-    `Busy` is raised on: nothing is wrong with the form, and it may even have been carried out.
+    `Busy` is re-raised: the form is not at fault, and the action may even have succeeded.
     """
     if isinstance(error, Busy):
         raise error
@@ -84,29 +84,29 @@ def problems_of(error: PortalError) -> tuple[FieldError, ...]:
 
 
 def show_now(form: Form, now: Mapping[str, str], words: Mapping[str, LazyMessage]) -> tuple[FieldError, ...]:
-    """Put the digests of what this page shows into the form's hidden fields (named as in *now*).
+    """Write the digests in *now* to the form's hidden fields and report those that have changed.
 
-    Problems for those that differ from what was posted, in the *words* of their fields. Whatever else kept
-    the form from being accepted, a wrong password above all: what moved meanwhile must not slip in with
-    the second press.
+    Returns an error from *words* for each digest that differs from the posted one. Call this whenever the
+    form is redisplayed, for example after a wrong password, so that the user cannot unknowingly resubmit for
+    changed content.
     """
-    moved = []
+    errors = []
     for name, digest in now.items():
         field = form[name]
-        if field.raw_data is not None and (field.data or "") != digest:  # None: the form was not sent
-            moved.append(FieldError("", words[name]))
+        if field.raw_data is not None and (field.data or "") != digest:  # raw_data is None if not submitted.
+            errors.append(FieldError("", words[name]))
         field.data = digest
-    return tuple(moved)
+    return tuple(errors)
 
 
 def with_(moved: tuple[FieldError, ...], problems: tuple[FieldError, ...]) -> tuple[FieldError, ...]:
-    """What moved first, and nothing said twice."""
-    said = [one.sentence for one in moved]
-    return (*moved, *(one for one in problems if one.sentence not in said))
+    """Combine errors, putting stale-content errors first and dropping repeats of them."""
+    messages = [error.sentence for error in moved]
+    return (*moved, *(error for error in problems if error.sentence not in messages))
 
 
 def headings(act: Actor, revision_id: str) -> dict[str, str]:
-    """The headings of the letter's sections by id, in the reader's language."""
+    """Return the revision's section headings by id, in the user's language."""
     document = db.read(drafting.revision, act, revision_id=revision_id).document
     code = languages_first(document.languages, language())[0]
     return {section.id: section.heading for section in document.sections[code]}

@@ -1,4 +1,4 @@
-"""Corrections of a text under vote: staff propose and confirm, a member objects."""
+"""Pages for proposing, confirming and objecting to editorial corrections."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class ProposeForm(Form):
-    """Why a text under vote is corrected; the texts themselves are fields of the page, one a language."""
+    """The reason for a correction. The page adds a text field for each language."""
 
     shown = HiddenField()
     reason = TextAreaField(
@@ -43,7 +43,7 @@ class ProposeForm(Form):
 
 
 class ConfirmForm(StepUpForm):
-    """The second person's word that the changes are only slips."""
+    """A second person's confirmation that the changes are only typo fixes."""
 
     permission = Permission.correction_confirm
 
@@ -53,12 +53,12 @@ class ConfirmForm(StepUpForm):
 
     @property
     def about(self) -> str:
-        """The correction, and the corrected text that was on the screen."""
+        """The step-up binding: the correction and the displayed text."""
         return step_up_binding(self.correction.data or "", self.shown.data or "")
 
 
 class ObjectForm(StepUpForm):
-    """A member objects."""
+    """A member's objection to a correction."""
 
     permission = Permission.amendment_object
 
@@ -67,13 +67,13 @@ class ObjectForm(StepUpForm):
 
     @property
     def about(self) -> str:
-        """The round, and the corrected text that was on the screen."""
+        """The step-up binding: the round and the displayed text."""
         return step_up_binding(*self.parts, self.shown.data or "")
 
 
 @bp.app_template_global()
 def corrected_for(round_id: str, member_id: str) -> objections.Corrected | None:
-    """For the pages of a vote: how this member's answer stands to the corrected text."""
+    """Return the status of a member's answer for the corrected text."""
     return db.read(objections.corrected, current_actor(), round_id=round_id, member_id=member_id)
 
 
@@ -81,15 +81,17 @@ def corrected_for(round_id: str, member_id: str) -> objections.Corrected | None:
 def correction_state(
     round_id: str,
 ) -> tuple[corrections.CorrectionView | None, dict[str, int]]:
-    """For staff's page of a vote: the correction that waits, and how many approvals stand how to the text."""
+    """Return the pending correction and the number of approvals by validity, for the staff page."""
     act = current_actor()
-    how = db.read(objections.bearings, act, round_id=round_id)
-    return db.read(corrections.waiting, act, round_id=round_id), {one.value: how[one] for one in how}
+    counts = db.read(objections.bearings, act, round_id=round_id)
+    return db.read(corrections.waiting, act, round_id=round_id), {
+        validity.value: counts[validity] for validity in counts
+    }
 
 
 @route(bp, "/rounds/<round_id>/correct", Permission.correction_propose, methods=("GET", "POST"))
 def correct(round_id: str) -> ResponseReturnValue:
-    """One of staff proposes a correction."""
+    """Propose a correction."""
     act, form = current_actor(), ProposeForm()
     view = db.read(service.get_round, act, round_id=round_id)
     texts = db.read(lambda session, _act: drafts.editable(session, view.revision_id), act)
@@ -130,13 +132,13 @@ def correct(round_id: str) -> ResponseReturnValue:
 
 @route(bp, "/rounds/<round_id>/correction", Permission.correction_propose)
 def correction(round_id: str) -> ResponseReturnValue:
-    """The correction that waits for a second person."""
+    """Show the pending correction for review."""
     return _waiting_page(current_actor(), round_id, ConfirmForm(formdata=None), ())
 
 
 @route(bp, "/rounds/<round_id>/correction/confirm", Permission.correction_confirm, methods=("POST",))
 def confirm_correction(round_id: str) -> ResponseReturnValue:
-    """A second person lets it join the vote."""
+    """Confirm the pending correction as the second person."""
     form = ConfirmForm()
     settings: Settings = current_app.extensions["rensho-settings"]
     try:
@@ -160,11 +162,14 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
 
 @route(bp, "/rounds/<round_id>/correction/end", Permission.correction_propose, methods=("POST",))
 def end_correction(round_id: str) -> ResponseReturnValue:
-    """The correction is taken back, or turned down."""
+    """Withdraw or reject the pending correction."""
     act = current_actor()
-    given = {"correction_id": request.form.get("correction", ""), "reason": request.form.get("reason", "")}
+    arguments = {
+        "correction_id": request.form.get("correction", ""),
+        "reason": request.form.get("reason", ""),
+    }
     try:
-        db.run(corrections.end, act, round_id=round_id, **given)
+        db.run(corrections.end, act, round_id=round_id, **arguments)
     except NotFound:
         raise
     except PortalError as error:
@@ -176,23 +181,23 @@ def _waiting_page(
     act: Actor, round_id: str, form: ConfirmForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
-    one = db.read(corrections.waiting, act, round_id=round_id)
-    if one is not None:
+    pending = db.read(corrections.waiting, act, round_id=round_id)
+    if pending is not None:
         show_now(
             form,
-            {"correction": one.id, "shown": one.digest},
+            {"correction": pending.id, "shown": pending.digest},
             dict.fromkeys(("correction", "shown"), corrections.GONE),
         )
     page = render_template(
         "signoffs/correction.html",
         round=view,
-        one=one,
+        one=pending,
         form=form,
         problems=problems,
         told=corrections.CARRIES,
-        mine=one is not None and is_same_person(act, one.proposed_by, one.proposed_by_name),
-        stretches={code: folded(lines) for code, lines in one.lines.items()} if one else {},
-        codes=languages_first(one.document.languages, language()) if one else (),
+        mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),
+        stretches={code: folded(lines) for code, lines in pending.lines.items()} if pending else {},
+        codes=languages_first(pending.document.languages, language()) if pending else (),
         hours=current_app.extensions["rensho-settings"].correction_hours,
     )
     return page, 422 if problems else 200
@@ -200,7 +205,7 @@ def _waiting_page(
 
 @route(bp, "/rounds/<round_id>/object", Permission.amendment_object, methods=("GET", "POST"))
 def object_to(round_id: str) -> ResponseReturnValue:
-    """A member objects to the corrections since its approval."""
+    """Object to the corrections made since the member's approval."""
     act, form = current_actor(), ObjectForm().binds(round_id)
     ballot = db.read(service.ballot, act, round_id=round_id)
     problems: tuple[FieldError, ...] = ()
@@ -218,17 +223,17 @@ def object_to(round_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = problems_of(error)
     view, member_id = ballot.round, ballot.line.member_id
-    now = db.read(objections.corrected, act, round_id=round_id, member_id=member_id)
+    status = db.read(objections.corrected, act, round_id=round_id, member_id=member_id)
     problems = with_(show_now(form, {"shown": view.revision_digest}, {"shown": MOVED["revision"]}), problems)
-    old_id = view.revision_id if now is None else now.signed_id
+    old_id = view.revision_id if status is None else status.signed_id
     _, _, lines = db.read(drafting.changes, act, old_id=old_id, new_id=view.revision_id)
     page = render_template(
         "signoffs/object.html",
         round=view,
-        now=now,
+        now=status,
         form=form,
         problems=problems,
-        stretches={code: folded(some) for code, some in lines.items()},
+        stretches={code: folded(language_lines) for code, language_lines in lines.items()},
         codes=languages_first(tuple(lines), language()),
     )
     return page, 422 if problems or form.errors else 200

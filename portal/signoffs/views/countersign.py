@@ -1,4 +1,4 @@
-"""Officers countersign the carried letter, or send it back."""
+"""Pages where officers countersign a carried letter or return it to drafting."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ from portal.web.jinja.filters import language_in_words
 from portal.web.responses import flash_and_redirect
 
 BETWEEN = {"ja": "　"}
-"""What parts a name from its title, where it is no comma."""
+"""The separator between a name and a title, for languages that do not use a comma."""
 
 
 @route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read, methods=("GET", "POST"))
 def countersign(round_id: str) -> ResponseReturnValue:
-    """The officers' page: tally, roll, reservations, text; and the countersignature."""
+    """Show the tally, roll, reservations and text, and record the officer's countersignature."""
     act, form = current_actor(), CountersignForm().binds(round_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -54,7 +54,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
 
 @route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))
 def refuse(round_id: str) -> ResponseReturnValue:
-    """An officer sends the letter back."""
+    """Return the letter to drafting."""
     act, form = current_actor(), RefuseForm(prefix="refuse").binds(round_id)
     try:
         db.run(service.refuse, form.prove(), round_id=round_id, reason=form.reason.data or "")
@@ -77,7 +77,7 @@ def _officers_page(
     problems: tuple[FieldError, ...],
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
-    counted, lines, stand = db.read(
+    verdict, lines, signoffs = db.read(
         lambda session, _act: (
             service.verdict(session, round_id, act.at),
             service.roll(session, round_id),
@@ -88,15 +88,15 @@ def _officers_page(
     revision = db.read(drafting.revision, act, revision_id=view.revision_id)
     now = {"revision": view.revision_digest, "frame": view.frame_digest}
     problems = with_(show_now(form, now, MOVED), problems)
-    part = view.countersigning
+    countersigning = view.countersigning
     signs = act.may(Permission.countersignature_place)
     signing = db.read(service.signing_as, act, round_id=round_id) if signs else None
     page = render_template(
         "signoffs/countersign.html",
         round=view,
-        verdict=counted,
+        verdict=verdict,
         lines=sorted(lines, key=lambda line: line.reading),
-        stand=stand,
+        stand=signoffs,
         revision=revision,
         codes=languages_first(revision.document.languages, language()),
         headings=headings(act, view.revision_id),
@@ -105,13 +105,14 @@ def _officers_page(
         problems=problems,
         signing=signing,
         printed=_printed(signing, revision.document.languages) if signing else (),
-        mine=part is not None and any(one.person_id == act.person_id for one in part.signatures),
+        mine=countersigning is not None
+        and any(signature.person_id == act.person_id for signature in countersigning.signatures),
         behalf=db.read(as_it_stands, act, view=view, languages=revision.document.languages),
     )
     return page, 422 if problems or form.errors else 200
 
 
 def _printed(signing: service.Signing, languages: Iterable[str]) -> list[tuple[str, str]]:
-    """In the part of each language, what stands under the letter."""
+    """Return (language name, printed signature line) for each language of the letter."""
     lines = {code: filter(None, (signing.names[code], signing.title[code])) for code in languages}
     return [(language_in_words(code), BETWEEN.get(code, ", ").join(parts)) for code, parts in lines.items()]

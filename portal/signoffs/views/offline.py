@@ -1,4 +1,4 @@
-"""Staff records what companies said outside the portal: entering, looking at the evidence, confirming."""
+"""Pages for recording, reviewing and confirming offline answers."""
 
 from __future__ import annotations
 
@@ -29,36 +29,37 @@ from portal.web.responses import flash_and_redirect
 
 @bp.app_template_filter("by_which_way")
 def by_which_way(channel: str) -> str:
-    """By which way a company answered that did not do it here, in the reader's words."""
+    """Return the label of an offline answer's channel in the user's language."""
     return CHANNEL_WORDS[Channel(channel)].render(language())
 
 
 @route(bp, "/rounds/<round_id>/heard", Permission.answer_record)
 def heard(round_id: str) -> ResponseReturnValue:
-    """What was recorded in a vote, and the companies for which an answer can be."""
+    """List a round's offline answers and the members for which one can be recorded."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    lines, stand = db.read(
+    lines, answers = db.read(
         lambda session, _act: (service.roll(session, round_id), tally.answers(session, round_id)), act
     )
     entered = db.read(offline.of_round, act, round_id=round_id)
-    waiting = {one.member_id for one in entered if one.state == "waiting"}
-    own = {member for member, one in stand.items() if one.recorded is None}
+    waiting = {answer.member_id for answer in entered if answer.state == "waiting"}
+    answered_directly = {member for member, signoff in answers.items() if signoff.recorded is None}
     return render_template(
         "signoffs/heard.html",
         round=view,
         entered=entered,
         takes=view.takes_acts(act.at),
-        stand=stand,
+        stand=answers,
         open_lines=sorted(
-            (one for one in lines if one.member_id not in waiting | own), key=lambda one: one.reading
+            (line for line in lines if line.member_id not in waiting | answered_directly),
+            key=lambda line: line.reading,
         ),
     )
 
 
 @route(bp, "/rounds/<round_id>/heard/<member_id>", Permission.answer_record, methods=("GET", "POST"))
 def record(round_id: str, member_id: str) -> ResponseReturnValue:
-    """Enter what a company said."""
+    """Record an offline answer for a member."""
     act, form = current_actor(), HeardForm()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -87,35 +88,35 @@ def _record_page(
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
     lines = db.read(lambda session, _act: service.roll(session, round_id), act)
-    line = next((one for one in lines if one.member_id == member_id), None)
+    line = next((entry for entry in lines if entry.member_id == member_id), None)
     if line is None:
         raise NotFound(msg("This company is not on the roll of this vote."))
-    given = db.read(lambda session, _act: submission_now(session, view.campaign_id, member_id), act)
+    submission = db.read(lambda session, _act: submission_now(session, view.campaign_id, member_id), act)
     revision = db.read(drafting.revision, act, revision_id=view.revision_id)
     code = languages_first(revision.document.languages, language())[0]
-    form.section.choices = [(one.id, one.heading) for one in revision.document.sections[code]]
-    now = shown_now(view, given.digest).as_json()
-    moved = show_now(form, {name: digest or "" for name, digest in now.items()}, MOVED)
-    problems = with_(moved, problems)
+    form.section.choices = [(section.id, section.heading) for section in revision.document.sections[code]]
+    now = shown_now(view, submission.digest).as_json()
+    stale_errors = show_now(form, {name: digest or "" for name, digest in now.items()}, MOVED)
+    problems = with_(stale_errors, problems)
     form.key.data = form.key.data or new_id()
-    stand = db.read(lambda session, _act: tally.answers(session, round_id).get(member_id), act)
+    current = db.read(lambda session, _act: tally.answers(session, round_id).get(member_id), act)
     page = render_template(
         "signoffs/record.html",
         round=view,
         line=line,
-        works=given.works,
+        works=submission.works,
         form=form,
         problems=problems,
         takes=view.takes_acts(act.at),
-        stands=stand,
-        own=stand is not None and stand.recorded is None,
+        stands=current,
+        own=current is not None and current.recorded is None,
     )
     return page, 422 if problems or form.errors else 200
 
 
 @route(bp, "/heard/<heard_id>", Permission.heard_read)
 def heard_answer(heard_id: str) -> ResponseReturnValue:
-    """What was recorded for a company, with its evidence; staff confirms it or sends it back."""
+    """Show an offline answer and its evidence, with forms for staff to confirm or reject it."""
     return _heard_page(current_actor(), heard_id, None, None)
 
 
@@ -149,7 +150,7 @@ def _heard_page(
 
 @route(bp, "/heard/<heard_id>/confirm", Permission.answer_confirm, methods=("POST",))
 def confirm_heard(heard_id: str) -> ResponseReturnValue:
-    """Confirm what a colleague recorded; the company is told."""
+    """Confirm an offline answer that a colleague recorded, and notify the member."""
     form = ConfirmForm()
     shown = form.shown.data or ""
     form.binds(heard_id, shown)
@@ -169,7 +170,7 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
 
 @route(bp, "/heard/<heard_id>/return", Permission.answer_record, methods=("POST",))
 def send_back(heard_id: str) -> ResponseReturnValue:
-    """Send back what was recorded; it counts for nothing."""
+    """Reject an offline answer."""
     form = SendBackForm(prefix="back")
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -194,8 +195,8 @@ def send_back(heard_id: str) -> ResponseReturnValue:
 
 @route(bp, "/heard/<heard_id>/files/<int:number>", Permission.heard_read)
 def heard_file(heard_id: str, number: int) -> ResponseReturnValue:
-    """What shows it, always as a download: what it is was found from its bytes, not from its name."""
-    found, data = db.read(
+    """Serve an evidence file, always as a download. Its extension reflects the detected content type."""
+    metadata, data = db.read(
         offline.evidence,
         current_actor(),
         heard_id=heard_id,
@@ -206,6 +207,6 @@ def heard_file(heard_id: str, number: int) -> ResponseReturnValue:
         io.BytesIO(data),
         mimetype="application/octet-stream",
         as_attachment=True,
-        download_name=found["name"],
+        download_name=metadata["name"],
         max_age=0,
     )

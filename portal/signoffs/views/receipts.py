@@ -1,4 +1,4 @@
-"""The receipt of an answer, as a page and as files."""
+"""The receipt page and its downloads."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from portal.web.context import current_actor, language
 
 @route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)
 def receipt(signoff_id: str) -> ResponseReturnValue:
-    """The receipt of an act."""
+    """Show a sign-off's receipt."""
     act = current_actor()
     view = db.read(service.receipt, act, signoff_id=signoff_id)
     round_ = db.read(service.get_round, act, round_id=view.signoff.round_id)
@@ -32,14 +32,14 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
 
 @route(bp, "/signoffs/<signoff_id>/receipt.json", Permission.signoff_read)
 def receipt_json(signoff_id: str) -> ResponseReturnValue:
-    """The receipt as a file."""
+    """Download the receipt as JSON."""
     view = db.read(service.receipt, current_actor(), signoff_id=signoff_id)
     return _file(canonical(view.document), "application/json", f"receipt-{signoff_id[-8:]}.json")
 
 
 @route(bp, "/signoffs/<signoff_id>/receipt.tlog-proof", Permission.signoff_read)
 def receipt_proof(signoff_id: str) -> ResponseReturnValue:
-    """The log proof of the act as a file."""
+    """Download the sign-off's audit log inclusion proof."""
     proof = db.read(service.proof_text, current_actor(), signoff_id=signoff_id)
     if proof is None:
         raise NotFound(msg("The log has not been signed over this entry yet. Try again in a few seconds."))
@@ -48,26 +48,26 @@ def receipt_proof(signoff_id: str) -> ResponseReturnValue:
 
 @route(bp, "/signoffs/<signoff_id>/proof.json", Permission.signoff_read)
 def proof_json(signoff_id: str) -> ResponseReturnValue:
-    """Receipt, log proof and what opens the log entry, as one file that can be checked offline."""
-    found = canonical(_proved(signoff_id))
-    return _file(found, "application/json", f"receipt-{signoff_id[-8:]}.proof.json")
+    """Download the proof document, which can be verified offline."""
+    data = canonical(_proved(signoff_id))
+    return _file(data, "application/json", f"receipt-{signoff_id[-8:]}.proof.json")
 
 
 @route(bp, "/signoffs/<signoff_id>/receipt.pdf", Permission.signoff_read)
 def receipt_paper(signoff_id: str) -> ResponseReturnValue:
-    """The same on paper, in the reader's language, with that file embedded."""
+    """Download the receipt as a PDF in the user's language, with the proof document embedded."""
     from portal.signoffs.receipts.pdf import receipt_pdf
 
-    found = receipt_pdf(_proved(signoff_id), language())
-    return _file(found, "application/pdf", f"receipt-{signoff_id[-8:]}.pdf")
+    data = receipt_pdf(_proved(signoff_id), language())
+    return _file(data, "application/pdf", f"receipt-{signoff_id[-8:]}.pdf")
 
 
 def _proved(signoff_id: str) -> Mapping[str, Any]:
     vkey = current_app.extensions["rensho-log-key"].vkey
-    found = db.read(service.proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
-    if found is None:
+    document = db.read(service.proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
+    if document is None:
         raise NotFound(msg("The log has not been signed over this entry yet. Try again in a few seconds."))
-    return found
+    return document
 
 
 def _file(data: bytes, mimetype: str, name: str) -> Response:

@@ -1,4 +1,4 @@
-"""Staff changes a vote that runs: a later deadline, and less for the members to see of each other."""
+"""Staff pages for extending a round, restricting its visibility and sending reminders."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from portal.web.responses import flash_and_redirect
 
 @route(bp, "/rounds/<round_id>/deadline", Permission.round_change, methods=("GET", "POST"))
 def extend(round_id: str) -> ResponseReturnValue:
-    """Move the deadline on; asks once more where a demand of the letter would be due before it."""
+    """Extend the deadline, asking for confirmation if one of the letter's demands would be due by then."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     form = ExtendForm(deadline=(view.deadline + timedelta(days=7)).astimezone(reader_zone()))
@@ -36,16 +36,16 @@ def extend(round_id: str) -> ResponseReturnValue:
     early: Mapping[int, date] = {}
     despite = ""
     if form.validate_on_submit():
-        wanted = form.deadline.data.replace(tzinfo=reader_zone()).astimezone(UTC)
+        new_deadline = form.deadline.data.replace(tzinfo=reader_zone()).astimezone(UTC)
         early = db.read(service.early_demands, act, round_id=round_id, until=form.deadline.data.date())
-        despite = wanted.isoformat()
+        despite = new_deadline.isoformat()
         if not early or request.form.get("despite") == despite:
             try:
                 db.run(
                     service.extend_round,
                     act,
                     round_id=round_id,
-                    deadline=wanted,
+                    deadline=new_deadline,
                     reason=form.reason.data or "",
                     shown=_time(form.shown.data),
                 )
@@ -64,20 +64,20 @@ def extend(round_id: str) -> ResponseReturnValue:
 
 
 def _time(text: str | None) -> datetime:
-    """The deadline that was shown; what is none was never shown."""
+    """Parse the displayed deadline. Invalid input yields a time that matches no deadline."""
     return instant_of(text or "") or datetime.min.replace(tzinfo=UTC)
 
 
 @route(bp, "/rounds/<round_id>/visibility", Permission.round_change, methods=("POST",))
 def tighten(round_id: str) -> ResponseReturnValue:
-    """From now on members see less of each other."""
-    act, wanted = current_actor(), request.form.get("visibility", "")
+    """Restrict what members can see of each other."""
+    act, requested = current_actor(), request.form.get("visibility", "")
     try:
         db.run(
             service.show_less,
             act,
             round_id=round_id,
-            visibility=Visibility(wanted) if wanted in set(Visibility) else Visibility.nothing,
+            visibility=Visibility(requested) if requested in set(Visibility) else Visibility.nothing,
         )
     except NotFound:
         raise
@@ -89,39 +89,39 @@ def tighten(round_id: str) -> ResponseReturnValue:
 
 
 _LIST: Final = ("q", "state", "category", "vote", "sort", "order")
-"""How the board was asked for, so that who reminds from it comes back to what was shown."""
+"""The board's filter and sort parameters, preserved when redirecting back to it."""
 
 
 @route(bp, "/rounds/<round_id>/reminders", Permission.round_remind, methods=("POST",))
 def remind(round_id: str) -> ResponseReturnValue:
-    """Remind the selected members members, or with `all` everybody who is missing."""
+    """Remind the selected members or, if ``all`` is posted, every member that has not answered."""
     act, chosen = current_actor(), request.form.getlist("member")
     view = db.read(service.get_round, act, round_id=round_id)
     if not chosen and not request.form.get("all"):
         sentence: LazyMessage = msg("Nobody was chosen, so nobody was reminded.")
     else:
         try:
-            found = reminders.remind_now(act, round_id=round_id, member_ids=chosen or None)
+            result = reminders.remind_now(act, round_id=round_id, member_ids=chosen or None)
         except NotFound:
             raise
         except PortalError as error:
             return show_problems(act, round_id, problems_of(error))
-        sentence = _outcome(found)
+        sentence = _outcome(result)
     if request.form.get("back") == "board":
-        shown = {name: request.args[name] for name in _LIST if name in request.args}
-        return flash_and_redirect(sentence, "desk.board", campaign_id=view.campaign_id, **shown)
+        board_params = {name: request.args[name] for name in _LIST if name in request.args}
+        return flash_and_redirect(sentence, "desk.board", campaign_id=view.campaign_id, **board_params)
     return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
 
 
-def _outcome(found: reminders.Reminded) -> LazyMessage:
-    """How many were reminded, and why others were not."""
-    recent, spent, alone = found.recent, found.spent, found.alone
-    said = msg_plural("%(n)s member was reminded.", "%(n)s members were reminded.", found.sent)
+def _outcome(result: reminders.Reminded) -> LazyMessage:
+    """Summarize how many members were reminded and why others were skipped."""
+    recent, spent, alone = result.recent, result.spent, result.alone
+    summary = msg_plural("%(n)s member was reminded.", "%(n)s members were reminded.", result.sent)
     others = (
         (recent, msg("Reminded within the last day already: %(n)s.", n=recent)),
         (spent, msg("No reminder left by the association’s rule: %(n)s.", n=spent)),
         (alone, msg("Without anybody who can sign or manage: %(n)s.", n=alone)),
     )
-    for _n, one in (pair for pair in others if pair[0]):
-        said = msg("%(first)s %(second)s", first=said, second=one)
-    return said
+    for _n, detail in (pair for pair in others if pair[0]):
+        summary = msg("%(first)s %(second)s", first=summary, second=detail)
+    return summary

@@ -1,4 +1,4 @@
-"""Staff watches a vote: how it stands, closing, cancelling, answering reservations."""
+"""Staff pages for monitoring, closing and cancelling a round, and for answering reservations."""
 
 from __future__ import annotations
 
@@ -21,19 +21,19 @@ from portal.web.responses import flash_and_redirect
 
 @route(bp, "/rounds/<round_id>", Permission.round_read)
 def show(round_id: str) -> ResponseReturnValue:
-    """A vote: for staff who stands how and what is missing; a member is led to its own page."""
+    """Show a round's progress to staff. Members are redirected to the sign-off page."""
     act = current_actor()
     if not act.is_staff:
-        db.read(service.get_round, act, round_id=round_id)  # 404 if not ours
+        db.read(service.get_round, act, round_id=round_id)  # 404 unless the member is on the roll.
         return redirect(url_for("signoffs.sign", round_id=round_id), 303)
     return show_problems(act, round_id, ())
 
 
 def show_problems(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -> ResponseReturnValue:
-    """Staff's page of a vote, with what kept an act from being done (for this room)."""
+    """Render the staff page of a round, with any errors from a failed action."""
     view = db.read(service.get_round, act, round_id=round_id)
     at = view.counted_at(act.at)
-    counted, lines, stand, waiting, reminded = db.read(
+    verdict, lines, signoffs, waiting, reminded = db.read(
         lambda session, _act: (
             service.verdict(session, round_id, at),
             service.roll(session, round_id),
@@ -47,9 +47,9 @@ def show_problems(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -
     page = render_template(
         "signoffs/show.html",
         round=view,
-        verdict=counted,
+        verdict=verdict,
         lines=sorted(lines, key=lambda line: line.reading),
-        stand=stand,
+        stand=signoffs,
         waiting=waiting,
         headings=headings(act, view.revision_id),
         problems=problems,
@@ -63,7 +63,7 @@ def show_problems(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -
 
 @route(bp, "/rounds/<round_id>/close", Permission.round_close, methods=("POST",))
 def close(round_id: str) -> ResponseReturnValue:
-    """Declare the letter carried before the deadline."""
+    """Close the round early as carried."""
     act = current_actor()
     try:
         view = db.run(service.close_round, act, round_id=round_id)
@@ -81,7 +81,7 @@ def _outcome(state: str) -> LazyMessage:
 
 @route(bp, "/rounds/<round_id>/cancel", Permission.round_cancel, methods=("POST",))
 def cancel(round_id: str) -> ResponseReturnValue:
-    """End the vote without a result."""
+    """Cancel the round."""
     act, form = current_actor(), CancelForm()
     try:
         db.run(service.cancel_round, act, round_id=round_id, reason=form.reason.data or "")
@@ -118,6 +118,6 @@ def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
 
 @route(bp, "/drafts/<letter_id>/abandon", Permission.letter_abandon, methods=("POST",))
 def abandon(letter_id: str) -> ResponseReturnValue:
-    """Give a letter up; here and not in the drafting room, which does not know whether it is issued."""
+    """Abandon a letter. This view is here because `portal.drafting` cannot check whether it was issued."""
     db.run(service.abandon_letter, current_actor(), letter_id=letter_id)
     return flash_and_redirect(msg("The letter is given up."), "drafting.letter", letter_id=letter_id)

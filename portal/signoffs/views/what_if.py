@@ -1,4 +1,4 @@
-"""Staff asks of a running vote what it would come to if some members approved."""
+"""The staff page for simulating a round's result."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from portal.web.context import current_actor
 
 @route(bp, "/rounds/<round_id>/what-if", Permission.countersignature_read)
 def what_if(round_id: str) -> ResponseReturnValue:
-    """The vote counted as if the members that are ticked had approved; nothing is kept."""
+    """Show the result as if the selected members had approved. Nothing is stored."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    supposed = db.read(service.suppose, act, round_id=round_id, approving=request.args.getlist("approves"))
-    return render_template("signoffs/what_if.html", round=view, supposed=supposed)
+    outcome = db.read(service.suppose, act, round_id=round_id, approving=request.args.getlist("approves"))
+    return render_template("signoffs/what_if.html", round=view, supposed=outcome)
