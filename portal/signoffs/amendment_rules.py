@@ -1,9 +1,9 @@
-"""Which answers count for a text that was corrected while it was voted on (DESIGN §3.2). Pure.
+"""Rules for which answers still count after an editorial correction (invariant 2).
 
-An approval is of the text that was on the screen. Where the text was corrected since, it counts for the
-corrected one only if it allowed corrections, nobody of the company objected, and the time to object to every
-correction since is over. A decline or an abstention binds nobody to a text: it stands until the member
-answers anew, so that nobody gets rid of a refusal by mending a comma.
+An approval applies to the text that was displayed. It counts for a corrected text only if it allowed
+corrections, the member did not object, and the objection period of every later correction has ended. A
+decline or abstention is not tied to a text and remains valid until the member answers again, so fixing a
+comma cannot erase a decline.
 """
 
 from __future__ import annotations
@@ -15,21 +15,21 @@ from enum import StrEnum
 
 
 class AnswerValidity(StrEnum):
-    """How an answer stands to the text as it is now."""
+    """Whether an answer counts for the current text."""
 
     counts = "counts"
     waits = "waits"
-    """It counts once the time to object is over."""
+    """Will count when the objection period ends."""
     stale = "stale"
-    """Kept and shown, not counted; the member is asked anew."""
+    """Stored and displayed but not counted. The member is asked to answer again."""
 
 
 @dataclass(frozen=True)
 class AmendmentView:
-    """One editorial correction of the text that is voted on, with the digests before and after it.
+    """An editorial correction applied during a round, with the text's digests before and after.
 
-    ``object_until``: from then on approvals that allowed corrections count for the corrected text.
-    ``reason`` is staff's; ``revision_id`` is the corrected text, ``before_id`` the one it corrects.
+    From ``object_until`` on, approvals that allowed corrections count for the corrected text. ``reason`` is
+    written by staff. ``before_id`` is the original revision and ``revision_id`` the corrected one.
     """
 
     id: str
@@ -45,9 +45,10 @@ class AmendmentView:
 
 @dataclass(frozen=True)
 class Answer:
-    """What matters of an answer here: the digest of the text it was given to, and what it allowed.
+    """The parts of an answer that determine its validity.
 
-    ``corrections``: None for a decline or an abstention. ``objected``: ids of amendments.
+    ``text`` is the digest of the answered text. ``corrections`` is None for a decline or abstention.
+    ``objected`` holds the ids of the amendments that the member objected to.
     """
 
     text: str
@@ -56,9 +57,9 @@ class Answer:
 
 
 def since(text: str, amendments: Sequence[AmendmentView]) -> tuple[AmendmentView, ...]:
-    """The corrections that lie between *text* (a digest) and the text as it is now, oldest first.
+    """Return the amendments between the text with digest *text* and the current text, oldest first.
 
-    A correction that was taken back by the next one leaves the text that was signed: none lies between.
+    If a later amendment restored that text, only the amendments after it are returned.
     """
     for place in range(len(amendments), 0, -1):
         if amendments[place - 1].digest == text:
@@ -67,35 +68,44 @@ def since(text: str, amendments: Sequence[AmendmentView]) -> tuple[AmendmentView
 
 
 def bearing(answer: Answer, amendments: Sequence[AmendmentView], at: datetime) -> AnswerValidity:
-    """How *answer* stands at this time to the text that *amendments* (oldest first) made of the first one."""
+    """Return the validity of *answer* at time *at*, given the round's *amendments* (oldest first)."""
     later = since(answer.text, amendments)
     if not later or answer.corrections is None:
         return AnswerValidity.counts
-    if not answer.corrections or any(one.id in answer.objected for one in later):
+    if not answer.corrections or any(amendment.id in answer.objected for amendment in later):
         return AnswerValidity.stale
-    return AnswerValidity.waits if any(at < one.object_until for one in later) else AnswerValidity.counts
+    return (
+        AnswerValidity.waits
+        if any(at < amendment.object_until for amendment in later)
+        else AnswerValidity.counts
+    )
 
 
 def course(
     acts: Iterable[tuple[datetime, str, Answer | None]], amendments: Sequence[AmendmentView], until: datetime
 ) -> tuple[tuple[datetime, int], ...]:
-    """How many approvals counted from when on: after each act, each correction and the time to object.
+    """Return the number of valid approvals over time, as (time, count) points.
 
-    *acts*: when, the member's id, and its answer if that is an approval; in any order. Nothing after *until*
-    is told.
+    There is a point for each answer, and for each amendment and end of an objection period up to *until*.
+    *acts* holds (time, member id, answer) in any order; the answer is None unless it is an approval.
     """
-    given: dict[str, Answer | None] = {}
+    latest_answers: dict[str, Answer | None] = {}
     counting: set[str] = set()
-    turns = [(at, "", None) for one in amendments for at in (one.at, one.object_until) if at <= until]
+    amendment_events = [
+        (at, "", None)
+        for amendment in amendments
+        for at in (amendment.at, amendment.object_until)
+        if at <= until
+    ]
     points = []
-    for at, member, answer in sorted([*acts, *turns], key=lambda one: one[0]):
-        made = [one for one in amendments if one.at <= at]
+    for at, member, answer in sorted([*acts, *amendment_events], key=lambda event: event[0]):
+        applied = [amendment for amendment in amendments if amendment.at <= at]
         if member:
-            given[member] = answer
-        for one in [member] if member else given:
-            known = given[one]
-            counting.discard(one)
-            if known is not None and bearing(known, made, at) is AnswerValidity.counts:
-                counting.add(one)
+            latest_answers[member] = answer
+        for member_id in [member] if member else latest_answers:
+            latest = latest_answers[member_id]
+            counting.discard(member_id)
+            if latest is not None and bearing(latest, applied, at) is AnswerValidity.counts:
+                counting.add(member_id)
         points.append((at, len(counting)))
     return tuple(points)

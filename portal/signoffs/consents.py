@@ -1,7 +1,7 @@
-"""What a member consents to, each consent with its own words. Pure.
+"""The consents that a member gives with an approval, and their wording.
 
-The words are frozen into the round when it opens, with version and digest; a sign-off carries the
-digest of the words that were on the screen. The mandate's words are printed with the letter.
+The wording is frozen with its version and digest when a round opens. Each sign-off records the digest of the
+wording that was displayed. The mandate's wording is printed with the letter.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 
 class Naming(StrEnum):
-    """Where the company may be named."""
+    """The editions in which the member may be named."""
 
     public = "public"
     addressee = "addressee"
@@ -28,7 +28,7 @@ class Naming(StrEnum):
 
 
 class Listing(StrEnum):
-    """Where the company's works may be listed."""
+    """The editions in which the member's works may be listed."""
 
     public = "public"
     addressee = "addressee"
@@ -37,7 +37,7 @@ class Listing(StrEnum):
 
 @dataclass(frozen=True)
 class Consents:
-    """The five consents of an approval. ``corrections``: editorial ones need not be asked again."""
+    """The five consents of an approval. ``corrections`` lets it carry over editorial corrections."""
 
     text: bool
     mandate: bool
@@ -56,7 +56,10 @@ class Consents:
 
 
 def parse_consents(value: Mapping[str, Any]) -> Consents:
-    """The consents of an approval from JSON. Raises `ValidationError`: text and mandate must be given."""
+    """Parse an approval's consents from JSON.
+
+    Raises `ValidationError` if a choice is missing or invalid, or ``text`` or ``mandate`` is not given.
+    """
     problems: list[FieldError] = []
     for key, sentence in (
         ("text", msg("An approval needs the consent to the text.")),
@@ -81,7 +84,7 @@ def parse_consents(value: Mapping[str, Any]) -> Consents:
 
 
 def from_json(value: Mapping[str, Any] | None) -> Consents | None:
-    """Stored consents; None for a decision that has none."""
+    """Parse stored consents. Returns None for a decision that has none."""
     return None if value is None else parse_consents(value)
 
 
@@ -94,7 +97,7 @@ def _words() -> Mapping[str, Any]:
 
 
 def consent_texts() -> dict[str, Any]:
-    """The words to be frozen into a round: ``{"version": …, "texts": {consent: {language: words}}}``."""
+    """Return the wording to freeze in a round: ``{"version": …, "texts": {consent: {language: text}}}``."""
     value = _words()
     texts = {
         key: {
@@ -107,12 +110,12 @@ def consent_texts() -> dict[str, Any]:
 
 
 def consent_digest(texts: Mapping[str, Any]) -> str:
-    """The digest over all the words of a round, in all languages."""
+    """Return the digest of a round's consent wording in all languages."""
     return digest_of(texts)
 
 
 def naming_sentence(naming: Naming) -> LazyMessage:
-    """What the choice means for the printed letter."""
+    """Return a message that explains the effect of a naming choice on the letter."""
     return {
         Naming.public: msg("Named in the addressee’s edition and in the public one."),
         Naming.addressee: msg("Named in the addressee’s edition only; counted in the public one."),
@@ -121,7 +124,7 @@ def naming_sentence(naming: Naming) -> LazyMessage:
 
 
 def listing_sentence(listing: Listing) -> LazyMessage:
-    """What the choice means for the schedule of works."""
+    """Return a message that explains the effect of a listing choice on the schedule of works."""
     return {
         Listing.public: msg("Listed in the schedule of both editions, where your company is named."),
         Listing.addressee: msg("Listed in the addressee’s edition only."),

@@ -1,4 +1,4 @@
-"""Use cases of the officers: countersign the carried letter, or send it back."""
+"""Let officers countersign a carried letter or return it to drafting."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ MAX_REASON: Final = 2_000
 
 @dataclass(frozen=True)
 class Signing:
-    """An officer's name and title as printed, by language; ``objection``: why this officer may not sign."""
+    """An officer's printed name and title by language. ``objection`` is why they may not sign, if so."""
 
     names: Mapping[str, str]
     title: Mapping[str, str]
@@ -53,27 +53,27 @@ class Signing:
 def countersign(
     session: Session, act: Actor, *, round_id: str, revision_digest: str, frame_digest: str
 ) -> CountersigningView:
-    """Put the officer's name under the carried letter.
+    """Record an officer's countersignature on a carried letter.
 
-    *revision_digest* and *frame_digest* are those of the text and of the frame that were on the screen.
+    *revision_digest* and *frame_digest* identify the text and frame that were displayed. The votes are
+    recounted in the same transaction and the tally is stored in the evidence. Idempotent per officer.
 
-    The tally is counted again in the same transaction and stands in the act. An officer who presses
-    twice has signed once. Raises `StaleDataError` for another text, `Conflict` where the round is not carried,
-    was sent back, or its quorum no longer holds.
+    Raises `StaleDataError` if a digest differs, and `Conflict` if the round is not carried, was returned to
+    drafting or has lost its quorum.
     """
     about = step_up_binding(round_id, revision_digest, frame_digest)
     require_permission(act, Permission.countersignature_place, about=about)
     row = db.lock(session, Round, round_id)
     letter = drafting.hold(session, row.letter_id)
-    part = _part(session, row)
+    countersigning = _part(session, row)
     if act.person_id is None:
         raise Forbidden(msg("A countersignature is a person’s act."))
-    mine = session.scalars(
+    existing = session.scalars(
         sa.select(Countersignature).where(
             Countersignature.round_id == round_id, Countersignature.person_id == act.person_id
         )
     ).one_or_none()
-    if mine is not None and part.state is not CountersigningState.refused:
+    if existing is not None and countersigning.state is not CountersigningState.refused:
         return _view(session, row)
     authority = require_live_seat(session, act, Permission.countersignature_place)
     if (why := separation_of_duties.objection(session, act, row)) is not None:
@@ -83,7 +83,7 @@ def countersign(
         raise StaleDataError(MOVED["revision"])
     if frame_digest != row.frame_digest:
         raise StaleDataError(MOVED["frame"])
-    _require_part(session, act, view, part)
+    _require_part(session, act, view, countersigning)
     verdict = tally.verdict(session, round_id, act.at)
     names, title = _printed(session, act, letter.languages)
     _refuse_unprintable((*names.values(), *title.values()))
@@ -113,29 +113,29 @@ def countersign(
     session.flush()
     payload = {"round": round_id, "act": digest_of(document)}
     log.append(session, act, "signoffs:countersignature:placed", countersignature_id, payload)
-    _complete_if_all(session, act, row, part)
+    _complete_if_all(session, act, row, countersigning)
     return _view(session, row)
 
 
 def refuse(session: Session, act: Actor, *, round_id: str, reason: str) -> CountersigningView:
-    """Send the carried letter back to drafting, with the reason."""
+    """Return a carried letter to drafting, with a reason."""
     require_permission(act, Permission.countersignature_refuse, about=step_up_binding(round_id))
     row = db.lock(session, Round, round_id)
     require_live_seat(session, act, Permission.countersignature_refuse)
-    part = _part(session, row)
+    countersigning = _part(session, row)
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
             [FieldError("reason", msg("Say why, in at most %(most)s characters.", most=MAX_REASON))]
         )
-    if row.frozen_at is not None or part.state is not CountersigningState.open:
+    if row.frozen_at is not None or countersigning.state is not CountersigningState.open:
         raise Conflict(msg("The officers have finished with this letter; it cannot be sent back any more."))
     refuse_countersigning(session, act, row, reason=reason)
     return _view(session, row)
 
 
 def signing_as(session: Session, act: Actor, *, round_id: str) -> Signing:
-    """How the officer's countersignature would be printed, and what keeps this officer from placing it."""
+    """Return how the officer's countersignature would be printed, and any reason they may not sign."""
     require_permission(act, Permission.countersignature_place, to_look=True)
     row = round_row(session, round_id)
     letter = drafting.letter_of(session, row.letter_id)
@@ -145,10 +145,10 @@ def signing_as(session: Session, act: Actor, *, round_id: str) -> Signing:
 
 
 def _part(session: Session, row: Round) -> Countersigning:
-    part = session.get(Countersigning, row.id)
-    if part is None:
+    countersigning = session.get(Countersigning, row.id)
+    if countersigning is None:
         raise Conflict(msg("The letter is not carried; there is nothing to countersign."))
-    return part
+    return countersigning
 
 
 def _require_part(session: Session, act: Actor, view: RoundView, part: Countersigning) -> None:
@@ -163,7 +163,10 @@ def _require_part(session: Session, act: Actor, view: RoundView, part: Countersi
 
 
 def _refuse_unprintable(texts: Iterable[str]) -> None:
-    """Here and not when the letter is issued: only the officer can change the name that he signs with."""
+    """Raise `Conflict` for text that no font can print.
+
+    This is checked at signing rather than at issuance because only the officer can change their name.
+    """
     for text in texts:
         plain = text.isascii() and text.isprintable()
         if not plain and (code := unprintable(text, "serif-bold")):
@@ -180,15 +183,21 @@ def _refuse_unprintable(texts: Iterable[str]) -> None:
 def _printed(
     session: Session, act: Actor, languages: tuple[str, ...]
 ) -> tuple[dict[str, str], dict[str, str]]:
-    """The officer's name and title as printed, in every language of the letter."""
+    """Return the officer's printed name and title in each language of the letter."""
     seat = next(
-        (one for one in members.live_seats(session, None, Role.officer) if one.person_id == act.person_id),
+        (
+            candidate
+            for candidate in members.live_seats(session, None, Role.officer)
+            if candidate.person_id == act.person_id
+        ),
         None,
     )
     titles = dict(seat.title) if seat else {}
-    known = next(iter(titles.values()), act.authority)
+    fallback_title = next(iter(titles.values()), act.authority)
     name = seat.person_name if seat else act.person_name
-    return dict.fromkeys(languages, name), {one: titles.get(one) or known for one in languages}
+    return dict.fromkeys(languages, name), {
+        language: titles.get(language) or fallback_title for language in languages
+    }
 
 
 def _complete_if_all(session: Session, act: Actor, row: Round, part: Countersigning) -> None:

@@ -1,4 +1,4 @@
-"""What other rooms get to see of rounds and sign-offs: frozen values, never rows. Times are UTC."""
+"""Immutable views of rounds and sign-offs for use by other packages. Times are UTC."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from portal.signoffs.quorum.evaluation import Tally, Verdict, VoteChoice
 
 @dataclass(frozen=True)
 class RollLine:
-    """One line of the frozen roll. ``works`` is the number in the submission of then (0: none)."""
+    """A member on the frozen roll. ``works`` is the size of its submission at opening, or 0 if none."""
 
     member_id: str
     kind: str
@@ -44,7 +44,7 @@ class RollLine:
 
 @dataclass(frozen=True)
 class ReservationView:
-    """An objection to one section, its answer, and how it stands."""
+    """A member's reservation about one section, with staff's answer and its state."""
 
     id: str
     section_id: str
@@ -56,7 +56,7 @@ class ReservationView:
 
     @property
     def digest(self) -> str:
-        """Of the objection and its answer: what a member sees before it lifts the reservation."""
+        """The digest of the reservation and its answer, as displayed before the member lifts it."""
         return digest_of({"id": self.id, "text": self.text, "answer": self.answer})
 
 
@@ -69,7 +69,7 @@ _VOICES: Final = {
 
 @dataclass(frozen=True)
 class SignoffView:
-    """One act of a member. ``consents`` only with an approval; ``act`` is the whole evidence."""
+    """A member's answer or withdrawal. Only approvals have ``consents``; ``act`` is the full evidence."""
 
     id: str
     round_id: str
@@ -87,12 +87,12 @@ class SignoffView:
 
     @property
     def text(self) -> str:
-        """The digest of the text that was on the screen."""
+        """The digest of the text that was displayed."""
         return str(self.act["shown"]["revision"])
 
     @property
     def voice(self) -> VoteChoice | None:
-        """How it counts; None for a withdrawal."""
+        """The vote that this sign-off represents, or None for a withdrawal."""
         if self.decision is Decision.approve_with_reservation:
             lifted = self.reservation is not None and self.reservation.state is ReservationState.lifted
             return VoteChoice.approve if lifted else VoteChoice.reserve
@@ -100,12 +100,12 @@ class SignoffView:
 
     @property
     def recorded(self) -> Mapping[str, Any] | None:
-        """How staff recorded it for the member (`portal.signoffs.offline.service`); None: the member's own act."""
+        """Details of how staff recorded an offline answer, or None if the member answered directly."""
         return self.act.get("recorded")
 
     @property
     def after_number(self) -> bool:
-        """A withdrawal from a letter that had its number: the count stays, and the register says it."""
+        """Whether this is a withdrawal from a numbered letter, which affects only the register."""
         return bool(self.act.get("after_number"))
 
     @property
@@ -114,17 +114,17 @@ class SignoffView:
 
     @property
     def is_public(self) -> bool:
-        """Whether other members may read whose approval it is, before the letter is issued.
+        """Whether other members may see this approval before the letter is issued.
 
-        Only of a company that may be named publicly. One that is named to the addressee alone is left out
-        too: it trusted the association and the addressee with its name, and its competitors are neither.
+        This requires consent to be named publicly. A member that is named only to the addressee has not
+        agreed to reveal its name to competitors.
         """
         return self.approves and self.consents is not None and self.consents.naming is Naming.public
 
 
 @dataclass(frozen=True)
 class CountersignatureView:
-    """One officer's countersignature, name and title as printed."""
+    """An officer's countersignature, with the name and title as printed."""
 
     id: str
     person_id: str
@@ -136,7 +136,7 @@ class CountersignatureView:
 
 @dataclass(frozen=True)
 class CountersigningView:
-    """The officers' part of a carried round."""
+    """The countersigning state of a carried round."""
 
     state: CountersigningState
     quorum_lost: bool
@@ -147,12 +147,12 @@ class CountersigningView:
 
 @dataclass(frozen=True)
 class RoundView:
-    """A round. ``superseded``: a newer revision is out, so the round can only be cancelled.
+    """A voting round.
 
-    ``revision_*`` and ``subject`` are of the text as it is voted on now: with ``opened_revision_id`` the
-    round opened, ``amendments`` (oldest first) are the editorial corrections since.
-
-    ``frame`` is what is printed around the text (`portal.signoffs.rounds.frame`), as frozen when it opened.
+    ``revision_*`` and ``subject`` describe the current text. ``opened_revision_id`` is the revision that the
+    round opened with, and ``amendments`` holds the editorial corrections since, oldest first. ``frame`` is
+    the cover data frozen at opening (see `portal.signoffs.rounds.frame`). If ``superseded``, a newer revision
+    exists and the round can only be cancelled.
     """
 
     id: str
@@ -187,35 +187,35 @@ class RoundView:
 
     @property
     def sent_back(self) -> bool:
-        """Whether it was carried and went back to drafting: by an officer, or because the quorum broke."""
+        """Whether the carried letter was returned to drafting, by an officer or by loss of quorum."""
         return self.countersigning is not None and self.countersigning.state is CountersigningState.refused
 
     @property
     def leads_to_letter(self) -> bool:
-        """Whether a letter may still come of this vote, or has."""
+        """Whether this round has produced a letter or still can."""
         over = self.state in {RoundState.lapsed, RoundState.cancelled} or self.superseded or self.sent_back
         return self.frozen_at is not None or not over
 
     def takes_acts(self, at: datetime) -> bool:
-        """Whether a member may sign at this time."""
+        """Return True if the round accepts answers at this time."""
         return self.state is RoundState.open and at < self.deadline and not self.superseded
 
     @property
     def settles(self) -> bool:
-        """Whether a reservation can still be answered and lifted: until an officer signs the letter."""
+        """Whether reservations can still be answered and lifted, which ends when an officer signs."""
         part = self.countersigning
         begun = part is not None and (part.state != "open" or bool(part.signatures))
         return self.state in {RoundState.open, RoundState.carried} and not begun and not self.superseded
 
     def counted_at(self, now: datetime) -> datetime:
-        """For which time the vote is counted: what lapsed or was cancelled, as it stood when it ended."""
+        """Return the time to tally at: the closing time of a lapsed or cancelled round, otherwise *now*."""
         over = self.state in {RoundState.lapsed, RoundState.cancelled}
         return self.closed_at if over and self.closed_at is not None else now
 
 
 @dataclass(frozen=True)
 class Extension:
-    """That a round's deadline was moved, at ``at``, for a reason that the members read."""
+    """A deadline extension made at ``at``. Members can read ``reason``."""
 
     earlier: datetime
     later: datetime
@@ -225,9 +225,9 @@ class Extension:
 
 @dataclass(frozen=True)
 class ReminderView:
-    """That a member was reminded: the *number*-th time, how far it was, how many people were written to.
+    """The ``number``-th reminder to a member, with its progress then and the number of recipients.
 
-    ``by`` is who did it; None: the portal, by its schedule.
+    ``by`` is the sender's name, or None for a scheduled reminder.
     """
 
     number: int
@@ -239,14 +239,14 @@ class ReminderView:
 
 @dataclass(frozen=True)
 class ReceiptView:
-    """What a member gets for its act: the receipt's JSON, and the act's digest as logged."""
+    """The receipt for a sign-off: its JSON document and the logged digest."""
 
     signoff: SignoffView
     write: Callable[[], Mapping[str, Any]] = field(compare=False, repr=False)
 
     @cached_property
     def document(self) -> Mapping[str, Any]:
-        """Written when it is asked for, not under the locks of the act: it digests a part of every member."""
+        """The receipt's JSON, built lazily to avoid hashing the coalition data while locks are held."""
         return self.write()
 
     @property
@@ -256,10 +256,10 @@ class ReceiptView:
 
 @dataclass(frozen=True)
 class Frozen:
-    """Everything a letter is issued from, counted again in the issuing transaction.
+    """Everything needed to issue a letter, recounted in the issuing transaction.
 
-    ``signoffs`` are the approvals that count, in the order of the roll's member ids; ``mandate`` has
-    ``text`` (by language) and ``digest``; ``frame`` is what everybody signed around the text.
+    ``signoffs`` holds the valid approvals in member id order. ``mandate`` has ``text`` (by language) and
+    ``digest``. ``frame`` is the cover data that everyone signed.
     """
 
     round_id: str

@@ -1,4 +1,4 @@
-"""Whom this room writes to, and with what. Messages go with the transaction (outbox)."""
+"""Queue emails about rounds in the transactional outbox."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ def to_members(
     roles: tuple[Role, ...] = (),
     about: str = "",
 ) -> None:
-    """One message to each person with a seat (of these roles) at these members.
+    """Queue an email to each user of these members, limited to *roles* if given.
 
-    Once a round and template; *about* keeps apart what happens several times.
+    Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events.
     """
     for seats in members.live_seats_of(session, member_ids, *roles).values():
         for seat in seats:
@@ -53,7 +53,7 @@ def to_staff(
     about: str = "",
     context: Mapping[str, Any] | None = None,
 ) -> None:
-    """One message to each person of the association with one of *roles*; *about* keeps them apart."""
+    """Queue an email to each staff user with one of *roles*. *about* distinguishes repeated events."""
     for seat in members.live_seats(session, None, *roles):
         outbox.add(
             session,
@@ -69,7 +69,7 @@ def to_staff(
 def prepared(
     session: Session, act: Actor, *, round_: RoundView, prepared_id: str, seats: Iterable[members.SeatView]
 ) -> None:
-    """The signatories are told that an answer waits for one of them."""
+    """Notify signatories that an answer has been prepared for them."""
     for seat in seats:
         outbox.add(
             session,
@@ -85,7 +85,7 @@ def prepared(
 def reminder(
     session: Session, act: Actor, *, round_: RoundView, number: int, seats: Iterable[members.SeatView]
 ) -> None:
-    """A reminder to these people of one member, its *number*-th."""
+    """Queue a member's *number*-th reminder to these users."""
     for seat in seats:
         outbox.add(
             session,
@@ -101,7 +101,7 @@ def reminder(
 def receipt(
     session: Session, act: Actor, *, round_: RoundView, signoff_id: str, context: Mapping[str, Any]
 ) -> None:
-    """The receipt to everybody with a seat at the acting member: the whole company is told."""
+    """Queue the receipt to every user of the acting member."""
     if act.member_id is None:
         return
     for seat in members.recipients(session, act.member_id):
@@ -117,7 +117,7 @@ def receipt(
 
 
 def _to(seat: members.SeatView | members.Recipient, round_: RoundView) -> dict[str, Any]:
-    """To whom it is addressed, and what it is about."""
+    """Return the template context for one recipient."""
     return {**_context(round_), "reader": seat.person_name, "member": dict(seat.member_names or {})}
 
 

@@ -1,4 +1,4 @@
-"""When two entries of one member become one: what it signed stays what it is, so nothing may be running."""
+"""Check whether duplicate members can be merged. Sign-offs never move, so their votes must be over."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from portal.signoffs.models import RollEntry, Round, RoundState, Signoff
 
 
 def moving(session: Session, *, twin_id: str) -> MergePlan:
-    """Why the entry cannot go yet (a vote with it on the roll is not over), and what stays under it.
+    """Return the unfinished votes that block the merge, and the sign-offs that stay with the duplicate.
 
-    A carried vote is over when its letter goes out or is given up: until then an approval can be withdrawn,
-    and only people of the entry that gave it may.
+    A carried vote is unfinished until its letter is issued or abandoned. Until then an approval can be
+    withdrawn, but only by users of the member that gave it.
     """
     running = [row for row in _on_roll(session, twin_id) if _runs(session, row)]
     refusals = tuple(
@@ -30,10 +30,10 @@ def moving(session: Session, *, twin_id: str) -> MergePlan:
     signed = session.scalar(
         sa.select(sa.func.count()).select_from(Signoff).where(Signoff.member_id == twin_id)
     )
-    told = msg_plural(
+    summary = msg_plural(
         "%(n)s sign-off, in its name of then", "%(n)s sign-offs, in its name of then", signed or 0
     )
-    return MergePlan(refusals, (), (told,) if signed else ())
+    return MergePlan(refusals, (), (summary,) if signed else ())
 
 
 def _on_roll(session: Session, member_id: str) -> list[Round]:

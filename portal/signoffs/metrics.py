@@ -1,4 +1,4 @@
-"""Votes in figures, for whoever keeps the server: no name and no text is read."""
+"""Operational metrics for rounds. No names or texts are read."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from portal.signoffs.models import Round, RoundState
 
 
 def last_deadline(session: Session, _act: Actor) -> datetime | None:
-    """When the last of the votes that are open ends (UTC); None where none is open."""
+    """Return the latest deadline (UTC) of any open round, or None if no round is open."""
     return session.scalar(sa.select(sa.func.max(Round.deadline)).where(Round.state == RoundState.open))
 
 
 def by_state(session: Session, _act: Actor) -> Mapping[str, int]:
-    """How many votes are in each state; 0 is told too."""
-    found = session.execute(sa.select(Round.state, sa.func.count()).group_by(Round.state))
-    counts = {state.value: count for state, count in found}
+    """Return the number of rounds in each state, including zero counts."""
+    rows = session.execute(sa.select(Round.state, sa.func.count()).group_by(Round.state))
+    counts = {state.value: count for state, count in rows}
     return {state.value: counts.get(state.value, 0) for state in RoundState}

@@ -1,6 +1,6 @@
-"""Rounds, rolls, sign-offs, reservations, countersignatures. Private to this room.
+"""Database models for rounds, rolls, sign-offs and countersignatures. Private to this package.
 
-What a member or an officer did is only ever inserted; the database refuses to change or delete it.
+The actions of members and officers are append-only: the database rejects updates and deletes.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only, choice
 
 
 class RoundState(StrEnum):
-    """How far a round is (DESIGN §4)."""
+    """The state of a round."""
 
     open = "open"
     carried = "carried"
@@ -33,14 +33,14 @@ ROUND_MOVES: Final = {
 
 
 class CloseCode(StrEnum):
-    """Why the portal itself cancelled a round; staff gives its reason in words instead."""
+    """The reason for an automatic cancellation. Staff give a free-text reason instead."""
 
     superseded = "superseded"
     abandoned = "abandoned"
 
 
 class Visibility(StrEnum):
-    """What the members see of each other before the letter is issued."""
+    """What members can see of each other's answers before the letter is issued."""
 
     nothing = "nothing"
     counts = "counts"
@@ -48,7 +48,7 @@ class Visibility(StrEnum):
 
 
 class Decision(StrEnum):
-    """What a member decides; ``withdraw`` takes back whatever stood."""
+    """A member's decision. ``withdraw`` revokes its current answer."""
 
     approve = "approve"
     approve_with_reservation = "approve_with_reservation"
@@ -58,7 +58,7 @@ class Decision(StrEnum):
 
 
 class ReservationState(StrEnum):
-    """How far a reservation is."""
+    """The state of a reservation."""
 
     open = "open"
     answered = "answered"
@@ -73,7 +73,7 @@ RESERVATION_MOVES: Final = {
 
 
 class CountersigningState(StrEnum):
-    """How far the officers are."""
+    """The state of the officers' countersigning."""
 
     open = "open"
     complete = "complete"
@@ -82,14 +82,14 @@ class CountersigningState(StrEnum):
 
 COUNTERSIGNING_MOVES: Final = {
     CountersigningState.open: frozenset({CountersigningState.complete, CountersigningState.refused}),
-    # Only a withdrawal that breaks the quorum before the letter is reserved undoes a complete one.
+    # Happens only if a withdrawal breaks the quorum before the letter's number is reserved.
     CountersigningState.complete: frozenset({CountersigningState.refused}),
     CountersigningState.refused: frozenset[CountersigningState](),
 }
 
 
 class Round(Base):
-    """One vote on one revision. Its row is the one that decides: whoever counts locks it."""
+    """A vote on one revision. Lock this row before acting on a tally."""
 
     __tablename__ = "round"
     is_shared = True
@@ -137,7 +137,7 @@ class Round(Base):
     __table_args__ = (
         sa.UniqueConstraint("letter_id", "number"),
         sa.CheckConstraint("officers_needed >= 1", name="officers_needed"),
-        # At most one vote on a letter at a time, whoever opens it and however often the button is pressed.
+        # Allow only one open round per letter, even with concurrent or repeated requests.
         sa.Index(
             "uq_round_open",
             "letter_id",
@@ -150,17 +150,17 @@ class Round(Base):
 
 
 class ReminderStage(StrEnum):
-    """How far a member was when it was reminded."""
+    """Whether a member had read the text when it was reminded."""
 
     unread = "unread"
     read = "read"
 
 
 class DeadlineChange(Base):
-    """A deadline that was moved on: from when to when, why, by whom. The last one is in force.
+    """A deadline extension. The latest one is in force.
 
-    The round's own row keeps the deadline in force too, written by the one function that writes this line
-    (`extending.extend_round`): every act compares with it, and the worker asks by its index what is due.
+    `extend_round` also copies the new deadline to the round's row, where every action checks it and the
+    worker finds due rounds by index.
     """
 
     __tablename__ = "deadline_change"
@@ -177,7 +177,7 @@ class DeadlineChange(Base):
 
 
 class Reminder(Base):
-    """That a member was reminded of a round that it has not answered."""
+    """A reminder sent to a member that had not answered."""
 
     __tablename__ = "reminder"
 
@@ -201,7 +201,7 @@ class Reminder(Base):
 
 
 class RollEntry(Base):
-    """One line of the frozen roll: the member as it was when the round opened."""
+    """A member on the frozen roll, as it was when the round opened."""
 
     __tablename__ = "roll_entry"
 
@@ -222,7 +222,7 @@ class RollEntry(Base):
 
 
 class Signoff(Base):
-    """One act of one member. The standing one is that with the highest sequence."""
+    """A member's answer or withdrawal. The one with the highest sequence is current."""
 
     __tablename__ = "signoff"
 
@@ -251,14 +251,14 @@ class Signoff(Base):
             ["roll_entry.round_id", "roll_entry.member_id"],
             name="fk_signoff_roll_entry",
         ),
-        # One company, one voice: two people who act at once cannot both be the next in the sequence.
+        # One company, one vote (invariant 1): concurrent sign-offs cannot take the same sequence number.
         sa.UniqueConstraint("round_id", "member_id", "sequence"),
         sa.UniqueConstraint("round_id", "member_id", "key", name="uq_signoff_key"),
     )
 
 
 class PreparedAnswer(Base):
-    """An answer that one person prepared for another to sign. The latest one counts; none commits."""
+    """A non-binding answer that one person prepared for another to sign. Only the latest is used."""
 
     __tablename__ = "prepared_answer"
 
@@ -281,7 +281,7 @@ class PreparedAnswer(Base):
 
 
 class Correction(Base):
-    """An editorial correction that one of staff proposes; it changes nothing before another confirms it."""
+    """A proposed editorial correction. It has no effect until a second staff user confirms it."""
 
     __tablename__ = "correction"
 
@@ -303,7 +303,7 @@ class Correction(Base):
 
 
 class Amendment(Base):
-    """A correction that joined its round: the text voted on is another one from then on."""
+    """A confirmed correction, which replaces the round's text."""
 
     __tablename__ = "amendment"
 
@@ -325,14 +325,14 @@ class Amendment(Base):
     confirmed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
 
     __table_args__ = (
-        # Two who confirm at once cannot both be the next, and whatever the program does: they are two people.
+        # Reject concurrent confirmations, and enforce the two-person rule in the database too.
         sa.UniqueConstraint("round_id", "number"),
         sa.CheckConstraint("proposed_by <> confirmed_by", name="two_people"),
     )
 
 
 class Objection(Base):
-    """A member objects to an amendment: its approval of the text before does not count for the new one."""
+    """A member's objection to an amendment, which stops its earlier approval from carrying over."""
 
     __tablename__ = "objection"
 
@@ -357,7 +357,7 @@ class Objection(Base):
 
 
 class OfflineAnswer(Base):
-    """What a company said outside the portal, as one of the staff entered it; another has to confirm it."""
+    """An answer given outside the portal and entered by staff. A second staff user must confirm it."""
 
     __tablename__ = "heard_answer"
 
@@ -390,7 +390,7 @@ class OfflineAnswer(Base):
 
 
 class HeardOutcome(Base):
-    """What became of an answer that staff entered: confirmed, which placed a sign-off, or sent back."""
+    """The outcome of an offline answer: confirmed, which creates a sign-off, or rejected."""
 
     __tablename__ = "heard_outcome"
 
@@ -407,7 +407,7 @@ class HeardOutcome(Base):
 
 
 class Reservation(Base):
-    """An approval's objection to one passage."""
+    """A reservation about one section, attached to an approval."""
 
     __tablename__ = "reservation"
 
@@ -424,7 +424,7 @@ class Reservation(Base):
 
 
 class Countersigning(Base):
-    """The officers' part, begun when the round is carried; of one round there is one."""
+    """The countersigning state of a round, created when the round is carried."""
 
     __tablename__ = "countersigning"
 
@@ -438,7 +438,7 @@ class Countersigning(Base):
 
 
 class Countersignature(Base):
-    """One officer's act."""
+    """An officer's countersignature."""
 
     __tablename__ = "countersignature"
 
@@ -464,7 +464,7 @@ append_only(Objection.__table__)
 append_only(OfflineAnswer.__table__)
 append_only(HeardOutcome.__table__)
 append_only(Countersignature.__table__)
-# What moves on is named; all else of these rows is what people voted on, objected to and signed.
+# Only the listed columns may change. The rest record what people voted on, objected to or signed.
 append_only(
     Round.__table__,
     but=(

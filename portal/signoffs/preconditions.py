@@ -1,4 +1,4 @@
-"""What an answer must be: of a member on the roll, in an open round, about what was shown, and whole."""
+"""Checks that an answer is complete, current, in time and from a member on the roll."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from portal.signoffs.receipts.document import DisplayedDigests
 from portal.works import service as works
 
 MAX_REASON: Final = 2_000
-"""Characters of a reason, a reservation or its answer."""
+"""Maximum length of a reason, a reservation or its answer, in characters."""
 
 
 MOVED: Final = {
@@ -35,20 +35,20 @@ MOVED: Final = {
         "Read them again before you decide."
     ),
 }
-"""What is said where something shown (a field of `DisplayedDigests`) is not what is there now."""
+"""Error message for each field of `DisplayedDigests` that has changed since it was displayed."""
 
 
 class Withdrawing(StrEnum):
-    """What withdrawing does at a time. Its page tells this, and its form says which it told."""
+    """The effect of withdrawing an answer. The page describes it and the form posts it back."""
 
     undoes = "undoes"
-    """The vote runs: the company stands as if it had not answered, and can answer again."""
+    """The round is open: the member counts as unanswered and can answer again."""
     final = "final"
-    """The vote is closed: the company cannot come back to the letter."""
+    """The round is closed: the member cannot rejoin the letter."""
     idle = "idle"
-    """No letter comes of the vote."""
+    """The round will not produce a letter."""
     registered = "registered"
-    """The letter has its number and stays as it is; the register says from then on who withdrew."""
+    """The letter has its number and does not change. The register records the withdrawal."""
 
 
 WITHDRAWING_MOVED: Final = msg(
@@ -59,21 +59,21 @@ WITHDRAWING_MOVED: Final = msg(
 
 @dataclass(frozen=True)
 class Submission:
-    """The works submission that an answer is about; ``id`` None: there is none."""
+    """The works submission that an answer covers. ``id`` is None if there is none."""
 
     id: str | None
     digest: str | None
     works: int
 
     def as_json(self) -> dict[str, Any] | None:
-        """As the act names it; None where no list was submitted."""
+        """Return the submission as recorded in a sign-off, or None if there is none."""
         return None if self.id is None else {"id": self.id, "digest": self.digest, "works": self.works}
 
 
 def roll_line_of(session: Session, act: Actor, row: Round) -> RollEntry:
-    """The acting member's line of the roll, locked: a member does one thing at a time.
+    """Lock and return the acting member's roll entry, which serializes that member's actions.
 
-    Raises `NotFound`, `Forbidden` for the association.
+    Raises `NotFound` if the member is not on the roll, and `Forbidden` for staff.
     """
     if act.member_id is None:
         raise Forbidden(msg("Sign-offs are the members’; the association cannot place one."))
@@ -84,14 +84,14 @@ def roll_line_of(session: Session, act: Actor, row: Round) -> RollEntry:
 
 
 def decision_of(value: Decision | str) -> Decision:
-    """A decision as sent. Raises `ValidationError` for what is none, or is not placed here."""
+    """Parse a submitted decision. Raises `ValidationError` for an unknown value or ``withdraw``."""
     if value in set(Decision) - {Decision.withdraw}:
         return Decision(value)
     raise ValidationError([FieldError("decision", msg("Choose what your company decides."))])
 
 
 def require_open(view: RoundView, act: Actor) -> None:
-    """Stop where the round takes no answers (any more)."""
+    """Raise `Conflict` if the round no longer accepts answers, or `StaleDataError` if superseded."""
     if view.superseded and view.state is RoundState.open:
         raise StaleDataError(msg("A newer revision was published; this vote is over. Read the new text."))
     if not view.takes_acts(act.at):
@@ -99,15 +99,15 @@ def require_open(view: RoundView, act: Actor) -> None:
 
 
 def submission_now(session: Session, campaign_id: str, member_id: str) -> Submission:
-    """The works submission that an answer of now is about; an empty one where there is none."""
-    found = works.latest_submission(session, campaign_id, member_id)
-    if found is None or found.state == "returned":
+    """Return the member's current works submission, or an empty one if it is missing or returned."""
+    latest = works.latest_submission(session, campaign_id, member_id)
+    if latest is None or latest.state == "returned":
         return Submission(None, None, 0)
-    return Submission(found.id, found.digest, found.count)
+    return Submission(latest.id, latest.digest, latest.count)
 
 
 def require_current(view: RoundView, submission: Submission, shown: DisplayedDigests) -> None:
-    """What you saw is what you sign (DESIGN §3.2)."""
+    """Raise `StaleDataError` if any displayed content has changed (invariant 2)."""
     now = shown_now(view, submission.digest).as_json()
     for name, digest in shown.as_json().items():
         if digest != now[name]:
@@ -115,7 +115,7 @@ def require_current(view: RoundView, submission: Submission, shown: DisplayedDig
 
 
 def withdrawing_now(view: RoundView, at: datetime) -> Withdrawing:
-    """What withdrawing from the vote does at this time."""
+    """Return the effect that withdrawing would have at this time."""
     if view.frozen_at is not None:
         return Withdrawing.registered
     if view.takes_acts(at):
@@ -124,7 +124,7 @@ def withdrawing_now(view: RoundView, at: datetime) -> Withdrawing:
 
 
 def shown_now(view: RoundView, submission: str | None) -> DisplayedDigests:
-    """What a sign-off page that is opened now shows; *submission* is the works submission's digest."""
+    """Return the digests that a sign-off page would show now. *submission* is a submission's digest."""
     return DisplayedDigests(view.revision_digest, submission, view.consent_digest, view.frame_digest)
 
 
@@ -136,29 +136,29 @@ def contents_of(
     reason: str,
     reservation: Mapping[str, str] | None,
 ) -> tuple[Consents | None, dict[str, str] | None]:
-    """The consents and the reservation that belong to the decision; nothing of the form is kept beside it."""
+    """Validate and return the consents and reservation that apply to *decision*, ignoring the rest."""
     if decision is Decision.decline:
-        wrong = check_text(" ".join(reason.split()), MAX_REASON)
-        if wrong is not None:
+        error = check_text(" ".join(reason.split()), MAX_REASON)
+        if error is not None:
             raise ValidationError(
-                [FieldError("reason", wrong)], msg("Say in a few words why your company declines.")
+                [FieldError("reason", error)], msg("Say in a few words why your company declines.")
             )
     if decision in {Decision.abstain, Decision.decline}:
         return None, None
-    given = parse_consents(consents or {})
+    parsed_consents = parse_consents(consents or {})
     if decision is Decision.approve:
-        return given, None
+        return parsed_consents, None
     section = (reservation or {}).get("section_id", "")
     text = " ".join((reservation or {}).get("text", "").split())
     document = drafting.revision_of(session, view.revision_id).document
-    known = {one.id for one in document.sections[document.languages[0]]}
+    section_ids = {candidate.id for candidate in document.sections[document.languages[0]]}
     problems = []
-    if section not in known:
+    if section not in section_ids:
         problems.append(
             FieldError("section_id", msg("Choose the part of the letter the reservation is about."))
         )
-    if (wrong := check_text(text, MAX_REASON)) is not None:
-        problems.append(FieldError("reservation", wrong))
+    if (error := check_text(text, MAX_REASON)) is not None:
+        problems.append(FieldError("reservation", error))
     if problems:
         raise ValidationError(problems)
-    return given, {"section_id": section, "text": text}
+    return parsed_consents, {"section_id": section, "text": text}

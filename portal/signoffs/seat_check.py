@@ -1,4 +1,4 @@
-"""Who acts: whether it still may, asked again inside the transaction; and whether two are two people."""
+"""Recheck the actor's authority inside a transaction, and compare people for two-person rules."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from portal.members.authority_rules import same_name
 
 
 def require_live_seat(session: Session, act: Actor, permission: Permission) -> Mapping[str, Any] | None:
-    """Stop unless the acting person has a live seat with a role in effect that *permission* asks for.
+    """Raise `Forbidden` unless the actor has an active seat with a role that grants *permission*.
 
-    The roles in *act* were read when the request began. A seat that ended, or whose authority was
-    withdrawn or has ended, must not bind anybody; its row is locked, so that a withdrawal at the same
-    moment is before this act, or after it. Raises `Forbidden`. Returns on which authority the person acts,
-    for the evidence (`members.authority_record`); None for the system.
+    The actor's roles were read at the start of the request, and the seat or its authority may have ended
+    since. The seat's row is locked, so a concurrent revocation happens either before or after this action.
+
+    Returns the authority record for the evidence, or None for the system actor or a seat without one.
     """
     if act.person_id is None or Role.system in act.roles:
         return None
@@ -34,8 +34,8 @@ def require_live_seat(session: Session, act: Actor, permission: Permission) -> M
 
 
 def is_same_person(act: Actor, person_id: str, name: str) -> bool:
-    """Whether the acting person is this one, by account or by name.
+    """Return True if the actor is this person, by account or by name.
 
-    Where two people are wanted, one with two accounts is not two. Two who do share a name need a third.
+    Comparing names stops one person from using two accounts. Two people who share a name need a third.
     """
     return act.person_id == person_id or same_name(act.person_name, name)

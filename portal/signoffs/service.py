@@ -1,4 +1,4 @@
-"""The signoffs room as other rooms and its pages see it: use cases, queries, frozen values."""
+"""Public interface of the signoffs package: operations, queries and DTOs."""
 
 from __future__ import annotations
 
@@ -128,15 +128,15 @@ STAY: Final = {
         "same. Withdraw the answer in the vote first, then leave."
     ),
 }
-"""Why a company cannot leave its campaign, by the state of the vote that keeps it."""
+"""The reason that a member cannot leave its campaign, by the state of the blocking round."""
 
 
 @dataclass(frozen=True)
 class MemberBallot:
-    """What one member sees of a round: its own line and acts, and of the others what the round allows.
+    """A member's view of a round: its own roll line and sign-offs, and what it may see of others.
 
-    ``tally`` is None where nothing is shown; ``names``, where they are shown, those who approve and may be
-    named publicly (`SignoffView.is_public`); the others are only counted.
+    ``tally`` is None if the round hides counts. If the round shows names, ``names`` lists the approving
+    members that may be named publicly (see `SignoffView.is_public`).
     """
 
     round: RoundView
@@ -146,18 +146,18 @@ class MemberBallot:
     tally: Tally | None
     names: tuple[Mapping[str, str], ...]
     signed_before: str | None
-    """The revision the member approved last in an earlier round of the letter."""
+    """The id of the last revision that the member approved in an earlier round on the letter."""
     asked_anew: bool = False
-    """Whether its approval does not count for the text as it was corrected since."""
+    """Whether a correction has made the member's approval stale."""
 
     @property
     def answered(self) -> bool:
-        """Whether nothing more is asked of the member in this vote."""
+        """Whether the member has an answer that it does not need to repeat."""
         return self.stands is not None and not self.asked_anew
 
 
 def get_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
-    """A round: any for staff, for a member those it is on the roll of; `NotFound` else."""
+    """Return a round. Raises `NotFound` unless the actor is staff or its member is on the roll."""
     require_permission(act, Permission.round_read)
     row = round_row(session, round_id)
     if not act.is_staff and db.row(session, RollEntry, round_id, act.member_id or "") is None:
@@ -166,61 +166,61 @@ def get_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
 
 
 def round_by_id(session: Session, round_id: str) -> RoundView:
-    """A round, for other rooms (no access check)."""
+    """Return a round without checking access."""
     return signoff_tally.round_view(session, round_row(session, round_id))
 
 
 def rounds_of_campaign(session: Session, act: Actor, *, campaign_id: str) -> tuple[RoundView, ...]:
-    """The campaign's rounds that the act may see, newest first.
+    """Return the campaign's rounds that are visible to the actor, newest first.
 
-    A member sees those with it on their roll, also after it has left the campaign.
+    A member sees the rounds whose roll it is on, even after leaving the campaign.
     """
     require_permission(act, Permission.round_read)
-    found: list[RoundView] = []
+    rounds: list[RoundView] = []
     if act.is_staff:
         for letter in drafting.letters_of(session, act, campaign_id=campaign_id):
-            found += signoff_tally.rounds_of(session, letter.id)
+            rounds += signoff_tally.rounds_of(session, letter.id)
     elif act.member_id is not None:
-        found = [one for one in _of_member(session, act.member_id) if one.campaign_id == campaign_id]
-    return tuple(sorted(found, key=lambda one: one.opened_at, reverse=True))
+        rounds = [view for view in _of_member(session, act.member_id) if view.campaign_id == campaign_id]
+    return tuple(sorted(rounds, key=lambda view: view.opened_at, reverse=True))
 
 
 def ballot(session: Session, act: Actor, *, round_id: str) -> MemberBallot:
-    """The round as the acting member sees it. Raises `NotFound` where it is not on the roll."""
+    """Return the acting member's view of a round. Raises `NotFound` if it is not on the roll."""
     view = get_round(session, act, round_id=round_id)
     entry = db.row(session, RollEntry, round_id, act.member_id or "")
     if entry is None:
         raise NotFound
     acts = signoff_tally.history(session, round_id, entry.member_id)
-    stands = acts[-1] if acts and acts[-1].voice is not None else None
+    current = acts[-1] if acts and acts[-1].voice is not None else None
     names: list[Mapping[str, str]] = []
     if view.visibility is Visibility.names:
-        stand = signoff_tally.current_signoffs(session, round_id, act.at)
-        named = {one.member_id for one in stand.values() if one.is_public}
+        signoffs = signoff_tally.current_signoffs(session, round_id, act.at)
+        named = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
         names = [line.names for line in signoff_tally.roll(session, round_id) if line.member_id in named]
     return MemberBallot(
         view,
         signoff_tally.roll_line(entry),
         acts,
-        stands,
+        current,
         None if view.visibility is Visibility.nothing else signoff_tally.tally(session, round_id, act.at),
         tuple(names),
         _signed_before(session, view.letter_id, entry.member_id, view.number),
-        stands is not None and _is_stale(session, act, view, stands),
+        current is not None and _is_stale(session, act, view, current),
     )
 
 
 def _is_stale(session: Session, act: Actor, view: RoundView, stands: SignoffView) -> bool:
-    how = (
+    validities = (
         signoff_tally.bearings(session, view.id, {stands.member_id: stands}, act.at)
         if view.amendments
         else {}
     )
-    return how.get(stands.member_id) is AnswerValidity.stale
+    return validities.get(stands.member_id) is AnswerValidity.stale
 
 
 def signed_revision(session: Session, act: Actor, *, letter_id: str) -> str | None:
-    """The revision of the letter that the acting member approved last; None where there is none."""
+    """Return the id of the letter's last revision that the acting member approved, if any."""
     require_permission(act, Permission.signoff_read)
     return None if act.member_id is None else _signed_before(session, letter_id, act.member_id)
 
@@ -229,7 +229,7 @@ def signed_revision(session: Session, act: Actor, *, letter_id: str) -> str | No
 def _signed_before(
     session: Session, letter_id: str, member_id: str, round_number: int | None = None
 ) -> str | None:
-    """What the member approved last, in a round before that of this number if one is given."""
+    """Return the id of the last revision that the member approved, before *round_number* if given."""
     approvals = (Decision.approve, Decision.approve_with_reservation)
     earlier = () if round_number is None else (Round.number < round_number,)
     signed = session.scalar(
@@ -250,7 +250,7 @@ def _signed_before(
 
 
 def receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView:
-    """The receipt of an act: the member's own, any for staff; `NotFound` else."""
+    """Return a sign-off's receipt. Raises `NotFound` unless the actor is staff or of that member."""
     require_permission(act, Permission.signoff_read)
     row = session.get(Signoff, signoff_id)
     if row is None or (not act.is_staff and act.member_id != row.member_id):
@@ -259,16 +259,17 @@ def receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView:
 
 
 def proof_text(session: Session, act: Actor, *, signoff_id: str) -> str | None:
-    """The log proof (C2SP tlog-proof) of an act; None until a checkpoint covers it (some seconds)."""
+    """Return a sign-off's C2SP tlog-proof, or None for the few seconds until a checkpoint covers it."""
     receipt(session, act, signoff_id=signoff_id)
     proof = log.proof_for(session, document.LOGGED, signoff_id)
     return None if proof is None else proof.text()
 
 
 def proof_document(session: Session, act: Actor, *, signoff_id: str, vkey: str) -> Mapping[str, Any] | None:
-    """Receipt, the text it is about, log proof and what opens the entry, for checking offline (`proving`).
+    """Return the document for verifying a sign-off offline: receipt, text, log proof and opening.
 
-    None until a checkpoint covers the entry (some seconds), or once its salt was erased.
+    Returns None for the few seconds until a checkpoint covers the entry, or if the entry's salt has been
+    erased.
     """
     view = receipt(session, act, signoff_id=signoff_id)
     proof = log.proof_for(session, document.LOGGED, signoff_id, vkey=vkey)
@@ -287,10 +288,10 @@ def proof_document(session: Session, act: Actor, *, signoff_id: str, vkey: str) 
 def leave_campaign(
     session: Session, act: Actor, *, campaign_id: str, reason: str = ""
 ) -> campaigns.Participant:
-    """The member leaves the campaign. Raises `Conflict` while a vote keeps it there (`keeps_in`)."""
+    """Remove the acting member from a campaign. Raises `Conflict` if a round prevents it."""
     require_permission(act, Permission.campaign_leave, member_id=act.member_id)
     member_id = act.member_id or ""
-    # Whoever opens a vote holds the campaign too: the roll is made before this member leaves, or after.
+    # Opening a round takes the same lock, so the member cannot leave while a roll is being built.
     campaigns.lock_campaign(session, campaign_id)
     if (vote := keeps_in(session, act, campaign_id=campaign_id)) is not None:
         raise Conflict(STAY[vote.state])
@@ -298,14 +299,14 @@ def leave_campaign(
 
 
 def keeps_in(session: Session, act: Actor, *, campaign_id: str) -> RoundView | None:
-    """The vote for which the acting member cannot leave the campaign now; None: it can.
+    """Return the round that prevents the acting member from leaving the campaign, if any.
 
-    An open one with it on the roll: there its answer says what it wants to say (DESIGN §4). And a carried one
-    that its approval stands in, until the letter has its number: leaving withdraws nothing, and the letter
-    would go out in the company's name.
+    An open round blocks every member on its roll, which should decline instead. A carried round blocks
+    members that approved until the letter has its number, because leaving does not withdraw an approval and
+    the letter would still be sent in their name.
     """
     member_id = act.member_id or ""
-    # The open ones first: a vote that is carried between the two questions is found by the second.
+    # Check open rounds first, so that a round carried between the two queries is found by the second.
     for state in (RoundState.open, RoundState.carried):
         for view in _on_roll(session, member_id, Round.state == state, Round.frozen_at.is_(None)):
             if view.campaign_id == campaign_id and (
@@ -316,22 +317,22 @@ def keeps_in(session: Session, act: Actor, *, campaign_id: str) -> RoundView | N
 
 
 def _signs(session: Session, act: Actor, view: RoundView, member_id: str) -> bool:
-    """Whether the letter of a carried vote would go out with this member's approval."""
-    stand = (
+    """Return True if the carried round's letter would be issued with this member's approval."""
+    signoff = (
         signoff_tally.current_signoffs(session, view.id, act.at).get(member_id)
         if view.leads_to_letter
         else None
     )
-    return stand is not None and stand.approves
+    return signoff is not None and signoff.approves
 
 
 def open_rounds(session: Session, member_id: str) -> tuple[RoundView, ...]:
-    """The open rounds with this member on the roll, the nearest deadline first (for other rooms)."""
+    """Return the open rounds with this member on the roll, earliest deadline first. No access check."""
     return _on_roll(session, member_id, Round.state == RoundState.open)
 
 
 def _on_roll(session: Session, member_id: str, *which: sa.ColumnElement[bool]) -> tuple[RoundView, ...]:
-    """The rounds with this member on the roll, as it sees them, the nearest deadline first."""
+    """Return the member's view of the matching rounds whose roll it is on, earliest deadline first."""
     rows = session.scalars(
         sa.select(Round)
         .join(RollEntry, RollEntry.round_id == Round.id)

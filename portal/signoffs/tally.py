@@ -1,4 +1,4 @@
-"""From rows to what they mean: the roll, the standing sign-offs, the verdict. Reads only."""
+"""Read-only queries for a round's roll, sign-offs and quorum result."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def _acts_of(round_id: str, member_id: str) -> sa.Select[Signoff]:
 
 @db.prepared
 def _latest_acts(round_id: str) -> sa.Select[Signoff]:
-    """One look into the index for each line of the roll, also while the planner takes the table for empty."""
+    """Select each member's latest sign-off by index lookup, even if the planner thinks the table is empty."""
     own = aliased(Signoff)
     acts = sa.select(own.id).where(own.round_id == RollEntry.round_id, own.member_id == RollEntry.member_id)
     latest = acts.order_by(own.sequence.desc()).limit(1).correlate(RollEntry).scalar_subquery()
@@ -90,7 +90,7 @@ def _rounds(letter_id: str) -> sa.Select[Round]:
 
 
 def round_row(session: Session, round_id: str) -> Round:
-    """The round's row, to be read only (for this room). Raises `NotFound`."""
+    """Return a round's row for reading only. Raises `NotFound`. Package-internal."""
     row = db.row(session, Round, round_id)
     if row is None:
         raise NotFound
@@ -99,18 +99,18 @@ def round_row(session: Session, round_id: str) -> Round:
 
 @db.cached_query
 def roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
-    """The frozen roll, by member id."""
+    """Return the frozen roll, ordered by member id."""
     return tuple(roll_line(row) for row in _roll(session, round_id))
 
 
 def rounds_on_roll(session: Session, member_id: str) -> frozenset[str]:
-    """The ids of the rounds that have the member on their roll."""
+    """Return the ids of the rounds whose roll includes the member."""
     query = sa.select(RollEntry.round_id).where(RollEntry.member_id == member_id)
     return frozenset(session.scalars(query))
 
 
 def roll_line(row: RollEntry) -> RollLine:
-    """The frozen value of a roll's row (for this room)."""
+    """Convert a `RollEntry` row to its DTO. Package-internal."""
     return RollLine(
         row.member_id,
         row.kind,
@@ -128,19 +128,19 @@ def roll_line(row: RollEntry) -> RollLine:
 
 @db.cached_query
 def history(session: Session, round_id: str, member_id: str | None = None) -> tuple[SignoffView, ...]:
-    """Every act of the round (of one member), in its order."""
+    """Return all of a round's sign-offs, or one member's, ordered by member and sequence."""
     rows = _acts(session, round_id) if member_id is None else _acts_of(session, round_id, member_id)
     return signoff_views(session, rows)
 
 
 def signoff_views(session: Session, rows: Iterable[Signoff]) -> tuple[SignoffView, ...]:
-    """The frozen values of sign-offs, with their reservations (for this room)."""
+    """Convert `Signoff` rows to DTOs, loading their reservations. Package-internal."""
     signoffs = list(rows)
-    found: dict[str, ReservationView] = {}
+    reservations: dict[str, ReservationView] = {}
     ids = [row.id for row in signoffs if row.decision is Decision.approve_with_reservation]
     for start in range(0, len(ids), 500):
         query = sa.select(Reservation).where(Reservation.signoff_id.in_(ids[start : start + 500]))
-        found.update((row.signoff_id, reservation_view(row)) for row in session.scalars(query))
+        reservations.update((row.signoff_id, reservation_view(row)) for row in session.scalars(query))
     return tuple(
         SignoffView(
             row.id,
@@ -149,7 +149,7 @@ def signoff_views(session: Session, rows: Iterable[Signoff]) -> tuple[SignoffVie
             row.sequence,
             row.decision,
             consents.from_json(row.consents),
-            found.get(row.id),
+            reservations.get(row.id),
             row.submission_id,
             row.submission_digest,
             row.works,
@@ -162,7 +162,7 @@ def signoff_views(session: Session, rows: Iterable[Signoff]) -> tuple[SignoffVie
 
 
 def reservation_view(row: Reservation) -> ReservationView:
-    """The frozen value of a reservation's row (for this room)."""
+    """Convert a `Reservation` row to its DTO. Package-internal."""
     return ReservationView(
         row.id, row.section_id, row.text, row.state, row.answer, row.answered_at, row.lifted_at
     )
@@ -170,7 +170,7 @@ def reservation_view(row: Reservation) -> ReservationView:
 
 @db.cached_query
 def amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
-    """The editorial corrections that joined the round, oldest first."""
+    """Return the round's confirmed corrections, oldest first."""
     return tuple(
         AmendmentView(
             row.id,
@@ -188,130 +188,143 @@ def amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
 
 
 def turned(session: Session, round_id: str, at: datetime) -> datetime:
-    """The last moment up to *at* when time alone could change the count: counted then, all is as at *at*.
+    """Return the latest time up to *at* when an amendment was applied or its objection period ended.
 
-    So a count can be asked for `db.cached_query`, although no two requests have the same time.
+    A tally at that time equals a tally at *at*. Using it as the key lets `db.cached_query` share results
+    between requests made at different times.
     """
-    turns = (turn for one in amendments(session, round_id) for turn in (one.at, one.object_until))
+    turns = (
+        turn for amendment in amendments(session, round_id) for turn in (amendment.at, amendment.object_until)
+    )
     return max((turn for turn in turns if turn <= at), default=_EVER)
 
 
 def text_of(session: Session, letter_id: str, digest: str) -> drafting.RevisionSummary:
-    """The revision of the letter with this digest, the newest where a text came back. Raises `NotFound`."""
-    for one in drafting.letter_of(session, letter_id).revisions:
-        if one.digest == digest:
-            return one
+    """Return the letter's newest revision with this digest. Raises `NotFound`."""
+    for revision in drafting.letter_of(session, letter_id).revisions:
+        if revision.digest == digest:
+            return revision
     raise NotFound
 
 
 @db.cached_query
 def answers(session: Session, round_id: str) -> Mapping[str, SignoffView]:
-    """Each member's latest act, unless that is a withdrawal; whether it counts, `bearings` says.
+    """Return each member's latest answer, omitting members that have withdrawn.
 
-    What was counted when the letter got its number stays counted: a withdrawal since is no act of the vote.
+    Use `get_answer_validities` to find out whether each still counts. Withdrawals made after the letter
+    received its number are ignored.
     """
     rows = _latest_acts(session, round_id)
-    acts = [_counted(session, round_id, one) for one in signoff_views(session, rows)]
-    return {one.member_id: one for one in acts if one.voice is not None}
+    acts = [_counted(session, round_id, signoff) for signoff in signoff_views(session, rows)]
+    return {signoff.member_id: signoff for signoff in acts if signoff.voice is not None}
 
 
 def _counted(session: Session, round_id: str, latest: SignoffView) -> SignoffView:
-    """The latest act of the vote itself; after a withdrawal from the issued letter there is none."""
+    """Return *latest*, or the sign-off before it if it is a withdrawal from a numbered letter."""
     return history(session, round_id, latest.member_id)[-2] if latest.after_number else latest
 
 
 def withdrawn_since(session: Session, round_id: str) -> tuple[SignoffView, ...]:
-    """The withdrawals since the letter got its number, oldest first (for other rooms)."""
+    """Return the withdrawals made after the letter received its number, oldest first."""
     rows = session.scalars(
         sa.select(Signoff)
         .where(Signoff.round_id == round_id, Signoff.decision == Decision.withdraw)
         .order_by(Signoff.at, Signoff.id)
     )
-    return tuple(one for one in signoff_views(session, rows) if one.after_number)
+    return tuple(signoff for signoff in signoff_views(session, rows) if signoff.after_number)
 
 
 def signed(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) -> tuple[SignoffView, ...]:
-    """Of the standing answers those that the letter is signed with, by member."""
-    held = rule["reservations"] == "hold"
+    """Return the current sign-offs that count as approvals under *rule*, ordered by member id."""
+    holds_reservations = rule["reservations"] == "hold"
     return tuple(
-        one
-        for _, one in sorted(stand.items())
-        if one.voice is VoteChoice.approve or (one.voice is VoteChoice.reserve and not held)
+        signoff
+        for _, signoff in sorted(stand.items())
+        if signoff.voice is VoteChoice.approve
+        or (signoff.voice is VoteChoice.reserve and not holds_reservations)
     )
 
 
 def holds_without(session: Session, round_id: str, gone: Collection[str], at: datetime) -> bool:
-    """Whether the quorum would be there if the members with these ids had not answered."""
+    """Return True if the quorum would be met had the members in *gone* not answered."""
     row = session.get_one(Round, round_id)
-    stand = {
-        member: one for member, one in current_signoffs(session, round_id, at).items() if member not in gone
+    signoffs = {
+        member: signoff
+        for member, signoff in current_signoffs(session, round_id, at).items()
+        if member not in gone
     }
-    votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
-    return evaluate(row.rule, voters(roll(session, round_id), stand), votes).reached
+    votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
+    return evaluate(row.rule, voters(roll(session, round_id), signoffs), votes).reached
 
 
 def bearings(
     session: Session, round_id: str, given: Mapping[str, SignoffView], at: datetime
 ) -> dict[str, AnswerValidity]:
-    """How each of the answers stands at this time to the text as it was corrected.
+    """Return each answer's validity for the corrected text at time *at*.
 
-    Of a round that is over it is said how they stood when it ended.
+    A closed round is evaluated as of its closing time.
     """
     row = round_row(session, round_id)
-    made = amendments(session, round_id)
-    objected = _objections(session, round_id) if made else {}
+    applied = amendments(session, round_id)
+    objected = _objections(session, round_id) if applied else {}
     until = at if row.closed_at is None else row.closed_at
-    return {member_id: bearing(_answer(one, objected), made, until) for member_id, one in given.items()}
+    return {
+        member_id: bearing(_answer(signoff, objected), applied, until) for member_id, signoff in given.items()
+    }
 
 
 def course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
-    """How many approvals counted from when on, until now or until the round ended; see `amended.course`."""
+    """Return the number of valid approvals over time, up to *at* or the round's closing time."""
     return _course(session, round_id, turned(session, round_id, at))
 
 
 @db.cached_query
 def _course(session: Session, round_id: str, at: datetime) -> tuple[tuple[datetime, int], ...]:
     row = round_row(session, round_id)
-    made = amendments(session, round_id)
-    objected = _objections(session, round_id) if made else {}
+    applied = amendments(session, round_id)
+    objected = _objections(session, round_id) if applied else {}
     acts = (
-        (one.at, one.member_id, _answer(one, objected) if one.approves else None)
-        for one in history(session, round_id)
-        if not one.after_number
+        (signoff.at, signoff.member_id, _answer(signoff, objected) if signoff.approves else None)
+        for signoff in history(session, round_id)
+        if not signoff.after_number
     )
-    return amendment_rules.course(acts, made, row.closed_at or at)
+    return amendment_rules.course(acts, applied, row.closed_at or at)
 
 
 def _objections(session: Session, round_id: str) -> Mapping[str, set[str]]:
-    """The ids of the amendments to which each member objected."""
-    found: dict[str, set[str]] = defaultdict(set)
+    """Return the ids of the amendments that each member objected to."""
+    by_member: dict[str, set[str]] = defaultdict(set)
     query = sa.select(Objection.member_id, Objection.amendment_id).where(Objection.round_id == round_id)
     for member_id, amendment_id in session.execute(query).tuples():
-        found[member_id].add(amendment_id)
-    return found
+        by_member[member_id].add(amendment_id)
+    return by_member
 
 
-def _answer(one: SignoffView, objected: Mapping[str, set[str]]) -> Answer:
-    allowed = None if one.consents is None else one.consents.corrections
-    return Answer(one.text, allowed, objected.get(one.member_id, ()))
+def _answer(signoff: SignoffView, objected: Mapping[str, set[str]]) -> Answer:
+    allowed = None if signoff.consents is None else signoff.consents.corrections
+    return Answer(signoff.text, allowed, objected.get(signoff.member_id, ()))
 
 
 def current_signoffs(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
-    """The standing sign-off of each member at this time: its latest act, if that counts for the text."""
+    """Return each member's latest answer if it counts for the current text at time *at*."""
     if not amendments(session, round_id):
         return answers(session, round_id)
     return _bearing(session, round_id, turned(session, round_id, at), AnswerValidity.counts)
 
 
 def standing_of(session: Session, round_id: str, member_id: str, at: datetime) -> Mapping[str, SignoffView]:
-    """What `current_signoffs` says of one member, without reading the others' answers."""
-    latest = [_counted(session, round_id, one) for one in history(session, round_id, member_id)[-1:]]
-    given = {one.member_id: one for one in latest if one.voice is not None}
-    return given if bearings(session, round_id, given, at).get(member_id) is AnswerValidity.counts else {}
+    """Return `current_signoffs` for one member, without loading the other members' answers."""
+    latest = [_counted(session, round_id, signoff) for signoff in history(session, round_id, member_id)[-1:]]
+    member_answers = {signoff.member_id: signoff for signoff in latest if signoff.voice is not None}
+    return (
+        member_answers
+        if bearings(session, round_id, member_answers, at).get(member_id) is AnswerValidity.counts
+        else {}
+    )
 
 
 def waiting(session: Session, round_id: str, at: datetime) -> Mapping[str, SignoffView]:
-    """The approvals, by member, that count for the corrected text once the time to object is over."""
+    """Return the approvals, by member id, that will count when the objection period ends."""
     if not amendments(session, round_id):
         return {}
     return _bearing(session, round_id, turned(session, round_id, at), AnswerValidity.waits)
@@ -321,13 +334,15 @@ def waiting(session: Session, round_id: str, at: datetime) -> Mapping[str, Signo
 def _bearing(
     session: Session, round_id: str, at: datetime, wanted: AnswerValidity
 ) -> Mapping[str, SignoffView]:
-    given = answers(session, round_id)
-    how = bearings(session, round_id, given, at)
-    return {member_id: one for member_id, one in given.items() if how[member_id] is wanted}
+    member_answers = answers(session, round_id)
+    validities = bearings(session, round_id, member_answers, at)
+    return {
+        member_id: signoff for member_id, signoff in member_answers.items() if validities[member_id] is wanted
+    }
 
 
 def voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple[Voter, ...]:
-    """The roll as the quorum rule sees it; a member's works are those it signed with."""
+    """Convert the roll to `Voter` objects, taking the number of works from a member's sign-off if any."""
     return tuple(
         Voter(
             line.member_id,
@@ -341,44 +356,45 @@ def voters(lines: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> tuple
 
 
 def verdict(session: Session, round_id: str, at: datetime) -> Verdict:
-    """The round counted at this time. Who decides on it holds the lock on the round's row."""
+    """Evaluate the quorum at time *at*. Lock the round's row before acting on the result."""
     return _verdict(session, round_id, turned(session, round_id, at))
 
 
 @db.cached_query
 def _verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     row = round_row(session, round_id)
-    stand = current_signoffs(session, round_id, at)
-    votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
-    return evaluate(row.rule, voters(roll(session, round_id), stand), votes)
+    signoffs = current_signoffs(session, round_id, at)
+    votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
+    return evaluate(row.rule, voters(roll(session, round_id), signoffs), votes)
 
 
 def prospects(session: Session, round_id: str, at: datetime) -> tuple[Verdict, Verdict]:
-    """The round counted at this time, and as it would stand if everybody who has not answered approved.
+    """Return the current verdict and the best-case verdict.
 
-    In the second, reservations are lifted too; whoever declined or abstained is taken at his word.
+    In the best case, every member that has not answered approves and every reservation is lifted. Declines
+    and abstentions are treated as final.
     """
     row = round_row(session, round_id)
-    stand, lines = current_signoffs(session, round_id, at), roll(session, round_id)
-    votes = {member: one.voice for member, one in stand.items() if one.voice is not None}
+    signoffs, lines = current_signoffs(session, round_id, at), roll(session, round_id)
+    votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
     settled = {member: voice for member, voice in votes.items() if voice is not VoteChoice.reserve}
     best = {line.member_id: settled.get(line.member_id, VoteChoice.approve) for line in lines}
-    entitled = voters(lines, stand)
+    entitled = voters(lines, signoffs)
     return evaluate(row.rule, entitled, votes), evaluate(row.rule, entitled, best)
 
 
 def tally(session: Session, round_id: str, at: datetime) -> Tally:
-    """How many stand how at this time."""
+    """Return the vote counts at time *at*."""
     return verdict(session, round_id, at).tally
 
 
 def round_view(session: Session, row: Round, *, reader: str | None = None) -> RoundView:
-    """The frozen value of a round's row (for this room).
+    """Convert a `Round` row to its DTO. Package-internal.
 
-    With *reader* (a member's id) the rule names no other member: who must approve is not theirs to know.
+    If *reader* (a member id) is given, the rule's description hides the names of other members.
     """
-    made = amendments(session, row.id)
-    text = drafting.published(session, row.letter_id, made[-1].revision_id if made else row.revision_id)
+    applied = amendments(session, row.id)
+    text = drafting.published(session, row.letter_id, applied[-1].revision_id if applied else row.revision_id)
     revision = text.revision
     mentioned = named_members(row.rule)
     names: dict[str, Mapping[str, str] | None] = dict(
@@ -393,7 +409,10 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
         else ()
     )
     if reader is not None:
-        names = {member_id: known if member_id == reader else None for member_id, known in names.items()}
+        names = {
+            member_id: member_names if member_id == reader else None
+            for member_id, member_names in names.items()
+        }
     return RoundView(
         id=row.id,
         letter_id=row.letter_id,
@@ -403,7 +422,7 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
         revision_number=revision.number,
         revision_digest=revision.digest,
         opened_revision_id=row.revision_id,
-        amendments=made,
+        amendments=applied,
         subject=revision.subject,
         rule=row.rule,
         rule_sentence=rule_sentence(row.rule, names),
@@ -428,7 +447,7 @@ def round_view(session: Session, row: Round, *, reader: str | None = None) -> Ro
 
 
 def countersigning(session: Session, row: Round) -> CountersigningView | None:
-    """The officers' part of a round; None before it is carried."""
+    """Return a round's countersigning state, or None if it has not been carried."""
     part = None if row.state is RoundState.open else session.get(Countersigning, row.id)
     if part is None:
         return None
@@ -441,20 +460,27 @@ def countersigning(session: Session, row: Round) -> CountersigningView | None:
         part.reason,
         row.officers_needed,
         tuple(
-            CountersignatureView(one.id, one.person_id, one.names, one.title, one.at, one.digest)
-            for one in signatures
+            CountersignatureView(
+                signature.id,
+                signature.person_id,
+                signature.names,
+                signature.title,
+                signature.at,
+                signature.digest,
+            )
+            for signature in signatures
         ),
     )
 
 
 @db.cached_query
 def rounds_of(session: Session, letter_id: str, *, reader: str | None = None) -> tuple[RoundView, ...]:
-    """The letter's rounds, newest first; for *reader* see `round_view`."""
+    """Return the letter's rounds, newest first. See `build_round_view` for *reader*."""
     return tuple(round_view(session, row, reader=reader) for row in _rounds(session, letter_id))
 
 
 def carried_row(session: Session, letter_id: str) -> Round | None:
-    """The carried round the letter can be issued from: the officers have not refused it."""
+    """Return the letter's latest carried round that has not been returned to drafting, if any."""
     return session.scalars(
         sa.select(Round)
         .join(Countersigning, Countersigning.round_id == Round.id)
@@ -469,7 +495,7 @@ def carried_row(session: Session, letter_id: str) -> Round | None:
 
 
 def carried_round(session: Session, letter_id: str) -> RoundView | None:
-    """The carried round of the letter that stands: not refused, its quorum not lost, its text the latest."""
+    """Return the letter's carried round, unless it was returned to drafting or superseded before issuance."""
     row = carried_row(session, letter_id)
     if row is None:
         return None
