@@ -1,4 +1,4 @@
-"""A stage on either database; the works room's answer is the test's."""
+"""Fixtures that build a campaign ready for a vote, with stubbed works submissions."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.signoffs.stage import set_the_stage
 
 @pytest.fixture
 def stage_of(monkeypatch):
-    """Makes a stage in the database in use."""
+    """Return a factory that builds a `SignoffScenario` in the current database."""
 
     def make(count=3, **kw):
         stage = set_the_stage(count, **kw)
@@ -24,11 +24,11 @@ def stage_of(monkeypatch):
 
 @pytest.fixture
 def stage(database, stage_of):
-    """Three members, two officers, revision 1; on SQLite and on PostgreSQL."""
+    """Build a scenario with three members, two officers and revision 1, on SQLite and PostgreSQL."""
     return stage_of()
 
 
 @pytest.fixture
 def lite(database, stage_of):
-    """The same, on SQLite only: for rules that no database decides."""
+    """Build the same scenario on SQLite only, for database-independent rules."""
     return stage_of()

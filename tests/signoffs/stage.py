@@ -1,4 +1,4 @@
-"""A campaign with members, a composed letter and its people, made through the use cases of every room."""
+"""Build a test campaign with members, users and a composed letter through the service functions."""
 
 import re
 from dataclasses import dataclass, field, replace
@@ -26,7 +26,7 @@ AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 DEADLINE = AT + timedelta(days=14)
 EXAMPLE = examples.example("brief.toml", max(AT.date(), datetime.now(UTC).date()))
 DUE = re.search(r"^deadline = (\S+)$", EXAMPLE, re.MULTILINE)[1]
-"""When the letter's demands are due, as its text has it; the pages look at the clock on the wall."""
+"""The due date of the letter's demands. It must be in the future by wall time, which the pages use."""
 LATER = (date.fromisoformat(DUE) + timedelta(weeks=4)).isoformat()
 STAFF = (Role.case_manager, Role.counsel, Role.auditor, Role.administrator)
 CATEGORIES = ("animation", "music", "games")
@@ -35,7 +35,7 @@ CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "publi
 
 @dataclass
 class Stage:
-    """What was made; ``submissions`` stand in for the works room, by member."""
+    """A test campaign and helpers for acting on it. ``submissions`` stubs `portal.works`, by member id."""
 
     staff: Actor
     officers: list[Actor]
@@ -105,8 +105,8 @@ class Stage:
     def publish(self, note="A change.", change=None):
         copy = db.read(drafting.working_copy, self.staff, letter_id=self.letter_id)
         if change:
-            texts = {code: change(code, one.text) for code, one in copy.items()}
-            versions = {code: one.version for code, one in copy.items()}
+            texts = {code: change(code, draft.text) for code, draft in copy.items()}
+            versions = {code: draft.version for code, draft in copy.items()}
             copy = db.run(
                 drafting.save_texts, self.staff, letter_id=self.letter_id, texts=texts, versions=versions
             )
@@ -114,7 +114,7 @@ class Stage:
             drafting.publish,
             self.staff,
             letter_id=self.letter_id,
-            versions={code: one.version for code, one in copy.items()},
+            versions={code: draft.version for code, draft in copy.items()},
             note=note,
         )
 
@@ -128,17 +128,19 @@ class Stage:
 
 
 def letters_alone():
-    """An id without a digit: no search for a number finds it by chance."""
+    """Return a unique id without digits, so that a search for a number cannot match it by chance."""
     return new_id().translate(str.maketrans("0123456789", "ghijklmnop"))
 
 
 def submission(count=3, number=1, state="submitted"):
-    one = new_id()
-    return SimpleNamespace(id=one, number=number, digest=digest_of([one, count]), count=count, state=state)
+    submission_id = new_id()
+    return SimpleNamespace(
+        id=submission_id, number=number, digest=digest_of([submission_id, count]), count=count, state=state
+    )
 
 
 def set_the_stage(count=3, officers=2, at=AT):
-    """Association, *count* members with a signatory each, campaign they joined, letter with revision 1."""
+    """Build an association, *count* members with a signatory each, their campaign and revision 1."""
     return filled(("signoffs", count, officers, at), lambda: _set(count, officers, at))
 
 
@@ -200,7 +202,7 @@ def _set(count, officers, at):
 
 
 def begin_campaign(session, act, *, member_ids, brief=None):
-    """A campaign to which these are invited, with the exhibits and the unpublished letter of a brief."""
+    """Create a campaign that invites *member_ids*, with the brief's exhibits and unpublished letter."""
     campaign = campaigns.create(
         session, act, title={"en": "Fable Video 2", "ja": "Fable Video 2"},
         addressee={"names": {"en": "Example Motion Labs, Inc.", "ja": "Example Motion Labs, Inc."}},
@@ -208,10 +210,10 @@ def begin_campaign(session, act, *, member_ids, brief=None):
     )  # fmt: skip
     campaigns.invite_members(session, act, campaign_id=campaign.id, member_ids=member_ids)
     brief = brief or read_toml(EXAMPLE.encode())
-    for one in brief.exhibits:
+    for exhibit in brief.exhibits:
         evidence.add(
-            session, act, campaign_id=campaign.id, title=one.title, captured_at=one.captured_at,
-            data=str(one.number).encode(), file_name="clip.txt", files=SimpleNamespace(put=digest_bytes),
+            session, act, campaign_id=campaign.id, title=exhibit.title, captured_at=exhibit.captured_at,
+            data=str(exhibit.number).encode(), file_name="clip.txt", files=SimpleNamespace(put=digest_bytes),
         )  # fmt: skip
     letter = drafting.create_letter(session, act, campaign_id=campaign.id, brief=brief)
     return campaign.id, letter.id

@@ -1,8 +1,8 @@
-"""Where a history happens: a campaign before anybody has answered, and a database that forgets it afterwards.
+"""Initial data and database isolation for the stateful campaign tests.
 
-A whole history is one transaction that is never committed. Each use case runs in a savepoint of it, so that a
-refused one leaves nothing behind, as in life. That takes a tenth of the time of a fresh database for each
-history, and the statements are the same that the portal sends.
+Each history runs in one transaction that is rolled back. Each operation runs in a savepoint, so a rejected
+one leaves no changes, as in production. This issues the same statements as the portal and is much faster than
+creating a database for each history.
 """
 
 from __future__ import annotations
@@ -37,20 +37,20 @@ COMPANIES, OFFICERS, ROWS = 4, 3, 2
 
 
 def _in_english(value: Any) -> Any:
-    """A brief's value without its other language: that halves what each step has to read."""
+    """Strip the Japanese texts from a brief, which halves the data that each step reads."""
     if isinstance(value, dict):
-        return {key: _in_english(one) for key, one in value.items() if key != "ja"}
-    return [_in_english(one) for one in value] if isinstance(value, list) else value
+        return {key: _in_english(item) for key, item in value.items() if key != "ja"}
+    return [_in_english(item) for item in value] if isinstance(value, list) else value
 
 
 _EXAMPLE = tomllib.loads(examples.example("brief.toml", (AT + timedelta(days=800)).date()))
 BRIEF = from_json({**_in_english(_EXAMPLE), "languages": ["en"], "prevails": "en"})
-"""The brief of a letter whose demands are due after every vote that a history can hold."""
+"""A brief whose demands are due after any round that a history can reach."""
 
 
 @dataclass(frozen=True)
 class Start:
-    """A campaign to begin with: ``joined`` of the companies are in it, each with a list of `ROWS` works."""
+    """A starting campaign that ``joined`` members have joined, each with a list of `ROWS` works."""
 
     campaign_id: str
     letter_id: str
@@ -59,26 +59,26 @@ class Start:
 
 @dataclass(frozen=True)
 class World:
-    """Who is there: staff, officers, and of each company two people who may sign."""
+    """The shared test data: staff, officers, two signatories per member and the starting campaigns."""
 
     staff: Actor
     colleague: Actor
-    """Another of the staff."""
+    """A second staff user."""
     officers: tuple[Actor, ...]
     people: tuple[tuple[Actor, Actor], ...]
     first_day: Start
     midway: Start
     texts: dict[str, str]
-    """The letter as it was composed, by language."""
+    """The composed letter, by language."""
 
     @property
     def section(self) -> str:
-        """The id of one of its sections."""
+        """The id of one of the letter's sections."""
         return re.findall(r"^## .*\{#([a-z0-9-]+)\}$", self.texts["en"], re.MULTILINE)[0]
 
 
 def make_world() -> World:
-    """The world in the database in use, made once a run and then copied."""
+    """Load the shared data into the current database. It is built once per run and then copied."""
     return filled(("histories",), _make)
 
 
@@ -106,10 +106,13 @@ def _make() -> World:
         members.add_seat(session, act, person_id=person.id, member_id=None, roles=STAFF)
         return make_act(*STAFF, person_id=person.id, person_name=person.name)
 
-    people = tuple((stage.signatories[one], db.run(colleague, stage.staff, one)) for one in stage.member_ids)
+    people = tuple(
+        (stage.signatories[member_id], db.run(colleague, stage.staff, member_id))
+        for member_id in stage.member_ids
+    )
     first_day, midway = (_start(stage.staff, people, joined) for joined in (0, COMPANIES - 1))
     copy = db.read(drafting.working_copy, stage.staff, letter_id=midway.letter_id)
-    texts = {language: one.text for language, one in copy.items()}
+    texts = {language: draft.text for language, draft in copy.items()}
     db.run(put_out, stage.staff, letter_id=midway.letter_id, texts=reworded(texts, "A"))
     return World(
         stage.staff, db.run(secretary, stage.staff), tuple(stage.officers), people, first_day, midway, texts
@@ -117,14 +120,14 @@ def _make() -> World:
 
 
 def _start(staff: Actor, people: tuple[tuple[Actor, Actor], ...], joined: int) -> Start:
-    asked = [act for act, _ in people[:joined]]
-    ids = [act.member_id for act in asked]
+    actors = [act for act, _ in people[:joined]]
+    ids = [act.member_id for act in actors]
     campaign_id, letter_id = db.run(begin_campaign, staff, member_ids=ids, brief=BRIEF)
-    for number, act in enumerate(asked):
-        here = {"campaign_id": campaign_id, "member_id": act.member_id}
-        db.run(campaigns.answer, act, join=True, **here)
-        db.run(works.replace_rows, act, rows=works_of(number, ROWS), **here)
-        db.run(works.submit, act, consent="public", **here)
+    for number, act in enumerate(actors):
+        scope = {"campaign_id": campaign_id, "member_id": act.member_id}
+        db.run(campaigns.answer, act, join=True, **scope)
+        db.run(works.replace_rows, act, rows=works_of(number, ROWS), **scope)
+        db.run(works.submit, act, consent="public", **scope)
     return Start(campaign_id, letter_id, joined)
 
 
@@ -132,7 +135,7 @@ SLIP = "Since then the Members"
 
 
 def reworded(texts: dict[str, str], wording: str) -> dict[str, str]:
-    """The letter with this wording: a letter at the end of its subject, and a comma that may be missing."""
+    """Return a variant of the texts. *wording* is a character for the subject, plus an optional comma."""
     letter, comma = wording[0], wording[1:]
     return {
         language: re.sub(r"\A# .*", rf"\g<0> {letter}", text).replace(
@@ -145,29 +148,29 @@ def reworded(texts: dict[str, str], wording: str) -> dict[str, str]:
 def put_out(session: Session, act: Actor, *, letter_id: str, texts: dict[str, str]) -> drafting.RevisionView:
     """Save *texts* and publish them as the next revision."""
     copy = drafting.working_copy(session, act, letter_id=letter_id)
-    versions = {language: one.version for language, one in copy.items()}
+    versions = {language: draft.version for language, draft in copy.items()}
     copy = drafting.save_texts(session, act, letter_id=letter_id, texts=texts, versions=versions)
-    versions = {language: one.version for language, one in copy.items()}
+    versions = {language: draft.version for language, draft in copy.items()}
     return drafting.publish(session, act, letter_id=letter_id, versions=versions, note="As discussed.")
 
 
 def category_of(company: int) -> str:
-    """As `set_the_stage` gives them."""
+    """Return the category that `build_scenario` assigns to this member."""
     return CATEGORIES[company % 3]
 
 
 def weight_of(company: int) -> int:
-    """As `set_the_stage` gives them."""
+    """Return the weight that `build_scenario` assigns to this member."""
     return company % 3 + 1
 
 
 def works_of(company: int, count: int) -> list[works.WorkRow]:
-    """Works that no other company lists."""
+    """Return works that no other member lists."""
     return [works.WorkRow(f"Work {company}-{number}", kind=works.Kind.tv) for number in range(count)]
 
 
 class Ground(db.Database):
-    """Both doors of *database*, opening onto one connection. Whoever only reads must not write."""
+    """A database whose readers and writers share one connection. A write by a reader fails the test."""
 
     def __init__(self, database: db.Database, connection) -> None:
         self.url, self.is_sqlite = database.url, database.is_sqlite
@@ -201,12 +204,12 @@ class Ground(db.Database):
         )
 
     def dispose(self) -> None:
-        """The connection is its owner's."""
+        """Do nothing: the caller owns the connection."""
 
 
 @contextmanager
 def undone(database: db.Database) -> Iterator[Ground]:
-    """*database* in use, and as it was before when this ends."""
+    """Use *database* inside a transaction that is rolled back on exit."""
     with database.write.connect() as connection:
         outer = connection.begin()
         ground = Ground(database, connection)
@@ -219,6 +222,6 @@ def undone(database: db.Database) -> Iterator[Ground]:
 
 
 def at(act: Actor, now: datetime) -> Actor:
-    """The act at this time, its person freshly proven."""
+    """Return the actor at time *now*, with a fresh step-up authentication."""
     assert act.proof is not None
     return replace(act, at=now, proof=replace(act.proof, at=now))

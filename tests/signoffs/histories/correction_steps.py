@@ -1,4 +1,4 @@
-"""A slip in the text is corrected while members vote: two of the staff, and time to object."""
+"""State machine rules for editorial corrections and objections."""
 
 from __future__ import annotations
 
@@ -19,41 +19,41 @@ from tests.signoffs.histories.vote import APPROVALS, Correction
 
 
 class Correcting(Beginning):
-    """The rules for it. The slip is a comma, which comes and goes."""
+    """Rules that correct the text by adding or removing a comma."""
 
     @precondition(lambda self: self.book.vote)
     @rule(person=st.integers(0, 1))
     def propose_correction(self, person: int) -> None:
-        """One of the staff proposes it; that changes nothing yet."""
+        """Propose a correction, which has no effect yet."""
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
         wording = vote.wording[:-1] if vote.wording.endswith(",") else vote.wording + ","
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
-        made = self.try_to(
+        result = self.try_to(
             {LATE} if self.book.over(vote) or vote.proposed else set(), corrections.propose, self.secretary(person),
             "signoffs:correction:proposed", round_id=round_id, shown=view.revision_digest,
             texts=reworded(self.world.texts, wording), reason="A slip of the pen.",
         )  # fmt: skip
-        if made:
+        if result:
             vote.proposed = (person, wording)
 
     @precondition(lambda self: self.book.vote and self.book.vote.proposed)
     @rule(person=st.integers(0, 1), hours=st.sampled_from([12, 12, 48]))
     def confirm_correction(self, person: int, hours: int) -> None:
-        """Another one confirms it: from now on this is the text."""
+        """Confirm the pending correction, which replaces the round's text."""
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
         assert vote.proposed is not None
         proposer, wording = vote.proposed
         until = self.book.now + timedelta(hours=hours)
-        against = {NOT_ALLOWED} if person == proposer else set()
-        against |= {LATE} if self.book.over(vote) or until > vote.deadline else set()
+        expected_errors = {NOT_ALLOWED} if person == proposer else set()
+        expected_errors |= {LATE} if self.book.over(vote) or until > vote.deadline else set()
         waiting = db.read(corrections.waiting, self.staff, round_id=round_id)
         assert waiting is not None
-        made = self.try_to(
-            against, corrections.confirm, self.secretary(person), "signoffs:amendment:joined", round_id=round_id,
-            correction_id=waiting.id, shown=waiting.digest, accepted={one.key for one in waiting.findings},
+        result = self.try_to(
+            expected_errors, corrections.confirm, self.secretary(person), "signoffs:amendment:joined", round_id=round_id,
+            correction_id=waiting.id, shown=waiting.digest, accepted={change.key for change in waiting.findings},
             window=timedelta(hours=hours),
         )  # fmt: skip
-        if made:
+        if result:
             self.book.letter.wordings.append(wording)
             vote.text, vote.wording, vote.proposed = self.book.letter.texts, wording, None
             vote.corrections.append(Correction(wording, until))
@@ -61,7 +61,7 @@ class Correcting(Beginning):
     @precondition(lambda self: self.book.vote)
     @rule(hours=st.sampled_from([12, 24]))
     def correct(self, hours: int) -> None:
-        """Both at once."""
+        """Propose and confirm a correction in one step."""
         self.propose_correction(0)
         if self.book.votes[-1].proposed:
             self.confirm_correction(1, hours)
@@ -69,25 +69,25 @@ class Correcting(Beginning):
     @precondition(lambda self: self.book.vote and self.book.vote.corrections)
     @rule(who=WHO)
     def object_to_correction(self, who: int) -> None:
-        """A company does not want its approval to count for the corrected text."""
+        """Object to the corrections on behalf of a member."""
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
         placed = vote.given().get(who)
         later = vote.since(placed) if placed else []
-        again = any(who in one.objected for one in later)
+        again = any(who in correction.objected for correction in later)
         if who not in vote.roll:
-            against = {MISSING}
+            expected_errors = {MISSING}
         elif again:
-            against = set()
+            expected_errors = set()
         else:
             waits = placed is not None and vote.bearing(who, placed, self.book.now) == "waits"
             may = waits and not self.book.over(vote) and placed.said.decision in APPROVALS
-            against = set() if may else {LATE, MOVED}
+            expected_errors = set() if may else {LATE, MOVED}
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
-        made = self.try_to(
-            against, objections.object_to, self.of(who), "" if again else "signoffs:amendment:objected",
+        result = self.try_to(
+            expected_errors, objections.object_to, self.of(who), "" if again else "signoffs:amendment:objected",
             round_id=round_id, shown=view.revision_digest,
         )  # fmt: skip
-        if made and not again:
-            for one in later:
-                if self.book.now < one.until:
-                    one.objected.add(who)
+        if result and not again:
+            for correction in later:
+                if self.book.now < correction.until:
+                    correction.objected.add(who)

@@ -1,8 +1,8 @@
-"""What is to be seen of a campaign, said as simply as it can be; nothing of the portal is used here.
+"""A simple reference model of a campaign that uses no portal code.
 
-Each ``against_…`` gives the reasons why an act must be refused, as a set of words; where there is none, the
-act must be accepted. Then, and only then, the function of the same name says what has changed.
-Companies, officers and letters are numbers; so are texts and works lists, in their order.
+Each ``against_…`` method returns the error codes with which an action may be rejected. If the set is empty,
+the action must succeed, and the corresponding method applies it to the model. Members, officers, letters,
+revisions and works lists are identified by number.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ LATE, MOVED, MISSING, INCOMPLETE, NOT_ALLOWED = "conflict", "stale", "not-found"
 
 @dataclass
 class Company:
-    """A member, its part in the campaign and its works list."""
+    """A member, with its participation state and works list."""
 
     member_id: str
     category: str
@@ -30,13 +30,13 @@ class Company:
 
     @property
     def works(self) -> int:
-        """How many works the list has that counts. A list of as many is the same list, as `works_of` makes them."""
+        """The size of the submitted list. `build_company_works` makes lists of equal size identical."""
         return self.submitted if self.list in {"submitted", "accepted"} else 0
 
 
 @dataclass
 class Letter:
-    """A letter: the wording of each of its revisions, and what became of it."""
+    """A letter, with the wording of each revision and its issuance state."""
 
     wordings: list[str] = field(default_factory=list)
     given_up: bool = False
@@ -49,7 +49,7 @@ class Letter:
 
 @dataclass
 class Book:
-    """The whole campaign, at a time."""
+    """The expected state of the whole campaign at time ``now``."""
 
     now: datetime
     companies: list[Company]
@@ -57,7 +57,7 @@ class Book:
     votes: list[Vote] = field(default_factory=list)
     two_people: bool = False
 
-    # --- looking --------------------------------------------------------------------------------
+    # --- Queries ---
 
     @property
     def letter(self) -> Letter:
@@ -65,41 +65,41 @@ class Book:
 
     @property
     def vote(self) -> Vote | None:
-        """The last vote on the letter that is at hand."""
+        """The latest round on the current letter."""
         return self.votes[-1] if self.votes and self.votes[-1].letter == len(self.letters) - 1 else None
 
     def passed_over(self, vote: Vote) -> bool:
-        """Whether the vote's text is not the letter's any more."""
+        """Return True if the round's text is superseded or its letter abandoned."""
         letter = self.letters[vote.letter]
         return letter.given_up or vote.text != letter.texts
 
     def screen(self, who: int) -> Screen | None:
-        """What the company has before it now."""
+        """Return what the member's sign-off page would display now."""
         if self.vote is None:
             return None
         return Screen(len(self.votes) - 1, self.vote.wording, self.companies[who].works)
 
     def over(self, vote: Vote) -> bool:
-        """Whether it takes no answers (any more)."""
+        """Return True if the round no longer accepts answers."""
         return vote.state != "open" or self.now >= vote.deadline or self.passed_over(vote)
 
     def roll(self) -> dict[int, Voter]:
-        """The roll of a vote that opens now."""
+        """Return the roll of a round opened now."""
         return {
-            who: Voter(one.member_id, one.category, one.weight, one.works)
-            for who, one in enumerate(self.companies)
-            if one.part == "joined"
+            who: Voter(company.member_id, company.category, company.weight, company.works)
+            for who, company in enumerate(self.companies)
+            if company.part == "joined"
         }
 
-    # --- the campaign and the works lists -------------------------------------------------------
+    # --- Participation and works lists ---
 
     def against_part(self, who: int, part: str) -> set[str]:
         before = self.companies[who].part
         if before == "unasked":
             return {MISSING}
         if part == "left":
-            on_roll = any(one.state == "open" and who in one.roll for one in self.votes)
-            behind = any(self.goes_out_for(one, who) for one in self.votes)
+            on_roll = any(vote.state == "open" and who in vote.roll for vote in self.votes)
+            behind = any(self.goes_out_for(vote, who) for vote in self.votes)
             return {LATE} if before != "joined" or on_roll or behind else set()
         allowed = {
             "invited": {"joined", "declined"},
@@ -109,16 +109,18 @@ class Book:
         return set() if part in allowed.get(before, set()) else {LATE}
 
     def goes_out_for(self, vote: Vote, who: int) -> bool:
-        """Whether a carried letter that has no number yet would go out with the company's approval."""
+        """Return True if a carried, unnumbered letter would be issued with the member's approval."""
         alive = vote.state == "carried" and vote.countersigning != "refused" and not self.passed_over(vote)
         stands = vote.standing(self.now).get(who)
         return alive and not vote.frozen and stands is not None and stands.said.decision in APPROVALS
 
     def against_list(self, who: int, step: str) -> set[str]:
-        one = self.companies[who]
-        if step in {"fill", "submit"} and one.part != "joined":
-            return {MISSING if one.part == "unasked" else LATE}
-        if (one.list == "none" and step == "submit") or (not one.submitted and step in {"accept", "return"}):
+        company = self.companies[who]
+        if step in {"fill", "submit"} and company.part != "joined":
+            return {MISSING if company.part == "unasked" else LATE}
+        if (company.list == "none" and step == "submit") or (
+            not company.submitted and step in {"accept", "return"}
+        ):
             return {MISSING}
         allowed = {
             "fill": {"none", "draft", "returned"},
@@ -126,46 +128,46 @@ class Book:
             "accept": {"submitted"},
             "return": {"submitted", "accepted"},
         }
-        return set() if one.list in allowed[step] else {LATE}
+        return set() if company.list in allowed[step] else {LATE}
 
     def list_step(self, who: int, step: str, rows: int = 0) -> None:
-        one = self.companies[who]
+        company = self.companies[who]
         if step == "fill":
-            one.list, one.rows = "draft", rows
+            company.list, company.rows = "draft", rows
         elif step == "submit":
-            one.list, one.submitted = "submitted", one.rows
+            company.list, company.submitted = "submitted", company.rows
         else:
-            one.list = {"accept": "accepted", "return": "returned"}[step]
+            company.list = {"accept": "accepted", "return": "returned"}[step]
 
-    # --- the letter -----------------------------------------------------------------------------
+    # --- Letters ---
 
     def against_text(self, wording: str) -> set[str]:
         unchanged = self.letter.wordings[-1:] == [wording]
         return {LATE} if self.letter.given_up or unchanged else set()
 
     def against_giving_up(self) -> set[str]:
-        here = len(self.letters) - 1
-        return {LATE} if any(one.frozen for one in self.votes if one.letter == here) else set()
+        letter_index = len(self.letters) - 1
+        return {LATE} if any(vote.frozen for vote in self.votes if vote.letter == letter_index) else set()
 
     def give_up(self) -> None:
         self.letter.given_up = True
         if self.vote is not None and self.vote.state == "open":
             self.end(self.vote, "cancelled")
 
-    # --- the vote -------------------------------------------------------------------------------
+    # --- Voting ---
 
     def against_opening(self, rule: dict[str, Any], deadline: datetime) -> set[str]:
-        here = [one for one in self.votes if one.letter == len(self.letters) - 1]
+        letter_votes = [vote for vote in self.votes if vote.letter == len(self.letters) - 1]
         taken = any(
-            one.state == "open"
-            or (one.state == "carried" and one.countersigning != "refused"
-                and (one.frozen or not self.passed_over(one)))
-            for one in here
+            vote.state == "open"
+            or (vote.state == "carried" and vote.countersigning != "refused"
+                and (vote.frozen or not self.passed_over(vote)))
+            for vote in letter_votes
         )  # fmt: skip
         best = Vote(0, 0, "", rule, self.roll(), deadline, 1, "")
         best.acts = {
-            who: [Placed(Said("approve"), Screen(0, "", 0), one.works, self.now)]
-            for who, one in best.roll.items()
+            who: [Placed(Said("approve"), Screen(0, "", 0), voter.works, self.now)]
+            for who, voter in best.roll.items()
         }
         refused = (
             taken
@@ -179,11 +181,11 @@ class Book:
 
     def open(self, rule: dict[str, Any], deadline: datetime, officers: int, shows: str) -> None:
         text, wording = self.letter.texts, self.letter.wordings[-1]
-        here = len(self.letters) - 1
-        self.votes.append(Vote(here, text, wording, rule, self.roll(), deadline, officers, shows))
+        letter_index = len(self.letters) - 1
+        self.votes.append(Vote(letter_index, text, wording, rule, self.roll(), deadline, officers, shows))
 
     def against_answer(self, who: int, screen: Screen) -> set[str]:
-        """Not on the roll; too late; or what was on the screen is not there any more."""
+        """Return the errors for a member that is not on the roll, a late answer or stale content."""
         vote = self.votes[screen.vote]
         if who not in vote.roll:
             return {MISSING}
@@ -203,8 +205,8 @@ class Book:
         return reasons
 
     def prepared_by_another(self, who: int, person: int, said: Said, screen: Screen) -> bool:
-        found = self.votes[screen.vote].prepared.get(who)
-        return found is not None and found[0] != person and found[1:] == (said, screen)
+        prepared = self.votes[screen.vote].prepared.get(who)
+        return prepared is not None and prepared[0] != person and prepared[1:] == (said, screen)
 
     def sign(self, who: int, said: Said, screen: Screen, heard_at: datetime | None = None) -> None:
         placed = Placed(said, screen, self.companies[who].works, heard_at or self.now)
@@ -215,7 +217,7 @@ class Book:
     def against_withdrawing(self, vote: Vote, who: int) -> set[str]:
         if who not in vote.roll:
             return {MISSING}
-        if vote.frozen:  # the letter stays as it is; the register says who has left it
+        if vote.frozen:  # The letter does not change; the register records the withdrawal.
             return set() if who in vote.signatories(self.now) and who not in vote.left else {LATE}
         over = self.left_by_the_deadline(vote) not in {"open", "carried"}
         return {LATE} if over or who not in vote.given() else set()
@@ -231,7 +233,7 @@ class Book:
             vote.countersigning = "refused"
 
     def against_answering_objection(self, vote: Vote, placed: Placed) -> set[str]:
-        """Once an officer has signed, or the vote led nowhere, an objection stays as it is."""
+        """Return an error if the reservation is lifted, the round failed or an officer has acted."""
         signed = vote.frozen or bool(vote.signatures) or vote.countersigning not in {None, "open"}
         over = self.left_by_the_deadline(vote) not in {"open", "carried"} or self.passed_over(vote)
         return {LATE} if signed or over or placed.reservation == "lifted" else set()
@@ -244,21 +246,21 @@ class Book:
         self.end_if_over(vote)
         placed.reservation = state
 
-    # --- how it ends --------------------------------------------------------------------------------
+    # --- Closing and issuance ---
 
     def left_by_the_deadline(self, vote: Vote) -> str:
-        """The vote's state, or the one that the worker will find it in, who may be late."""
+        """Return the round's state with the deadline applied, even if the worker has not run yet."""
         if vote.state != "open" or self.now < vote.deadline:
             return vote.state
         return "cancelled" if self.passed_over(vote) else "carried" if vote.reached(self.now) else "lapsed"
 
     def end_if_over(self, vote: Vote) -> None:
-        """An act after the deadline does not change how the vote stood then."""
+        """Close an overdue round, so that a later action cannot change its result."""
         if self.now >= vote.deadline:
             self.fall_due(vote)
 
     def fall_due(self, vote: Vote) -> None:
-        """What the worker does, whenever it looks."""
+        """Apply what the worker does on each run."""
         if vote.state != "open":
             return
         if self.passed_over(vote):
@@ -271,12 +273,12 @@ class Book:
         vote.countersigning = "open" if state == "carried" else None
 
     def against_closing(self, vote: Vote) -> set[str]:
-        """Only of an open one: a vote that is over stays as it is, however often somebody presses."""
+        """Return the errors for closing an open round. Closing an ended round has no effect."""
         due = self.passed_over(vote) or self.now >= vote.deadline
         return set() if due or (vote.reached(self.now) and not vote.waits(self.now)) else {LATE}
 
     def close(self, vote: Vote) -> None:
-        """Early, or as the deadline would have closed it."""
+        """Close the round early, or as the deadline would have."""
         self.fall_due(vote)
         if vote.state == "open":
             self.end(vote, "carried")
@@ -317,7 +319,9 @@ class Book:
         return set() if self.letter.issue in allowed[step] else {LATE}
 
     def carried(self) -> Vote | None:
-        """The vote that the letter at hand can be issued from."""
-        here = [one for one in self.votes if one.letter == len(self.letters) - 1]
-        found = [one for one in here if one.state == "carried" and one.countersigning != "refused"]
-        return found[-1] if found else None
+        """Return the round that the current letter can be issued from, if any."""
+        letter_votes = [vote for vote in self.votes if vote.letter == len(self.letters) - 1]
+        carried_votes = [
+            vote for vote in letter_votes if vote.state == "carried" and vote.countersigning != "refused"
+        ]
+        return carried_votes[-1] if carried_votes else None

@@ -1,4 +1,4 @@
-"""Whole lives of a campaign, drawn by Hypothesis: whatever happens, the portal does what `expected` says."""
+"""A Hypothesis state machine that runs random campaign histories against the model in `expected`."""
 
 from __future__ import annotations
 
@@ -26,19 +26,19 @@ from tests.signoffs.histories.vote import Said
 
 
 class Histories(Correcting, Recording, Running):
-    """One campaign, from its first day until its letters are issued or given up."""
+    """A campaign from its first day until its letters are issued or abandoned."""
 
     @rule(wording=st.sampled_from("ABC"), now=SELDOM)
     def revise(self, wording: str, now: bool) -> None:
-        """A revision is frozen: a new wording, or an old one that comes back."""
+        """Occasionally publish a revision, with a new wording or an earlier one."""
         self.publish(wording) if now else self.go_on()
 
     @rule(now=SELDOM)
     def give_up(self, now: bool) -> None:
-        """The letter is given up; or the campaign writes the next one."""
+        """Occasionally abandon the letter or start the next one."""
         self.give_up_or_begin_anew() if now else self.go_on()
 
-    # --- the vote -------------------------------------------------------------------------------
+    # --- Voting ---
 
     @rule(
         seldom=SELDOM, quorum=RULE, hours=st.sampled_from([0, 24, 24 * 7]), officers=st.integers(1, 2),
@@ -47,33 +47,33 @@ class Histories(Correcting, Recording, Running):
     def open_or_go_on(
         self, seldom: bool, quorum: dict[str, Any], hours: int, officers: int, shows: str
     ) -> None:
-        """Staff put the letter to the vote; seldom where one is open."""
+        """Try to open a round, but only rarely if one is already open."""
         running = self.book.vote is not None and self.book.vote.state == "open"
         self.go_on() if running and not seldom else self.open(quorum, hours, officers, shows)
 
     def open(self, quorum: dict[str, Any], hours: int, officers: int, shows: str) -> None:
-        """Staff put the letter to the vote."""
+        """Open a round on the current letter."""
         deadline = self.book.now + timedelta(hours=hours)
-        made = self.try_to(
+        result = self.try_to(
             self.book.against_opening(quorum, deadline), signoffs.open_round, self.staff, "signoffs:round:opened",
             letter_id=self.letter_ids[-1], rule=quorum, deadline=deadline, officers_needed=officers,
             visibility=signoffs.Visibility(shows),
         )  # fmt: skip
-        if made:
+        if result:
             self.book.open(quorum, deadline, officers, shows)
-            self.round_ids.append(made.id)
+            self.round_ids.append(result.id)
 
     @precondition(lambda self: self.screens)
     @rule(who=WHO, person=PERSON, said=SAID)
     def answer_what_was_seen(self, who: int, person: int, said: Said) -> None:
-        """The form is sent, however long ago it was opened."""
+        """Submit a form that was loaded earlier and may be stale."""
         if who in self.screens:
             self.place(who, person, said)
 
     @precondition(lambda self: self.book.vote)
     @rule(who=WHO, person=PERSON, said=SAID)
     def answer(self, who: int, person: int, said: Said) -> None:
-        """A company reads and answers; where two people are wanted, a colleague has prepared it."""
+        """Load the page and answer. Under the two-person rule, a colleague prepares the answer first."""
         self.look(who)
         if self.book.two_people:
             self.prepare(who, 1 - person, said)
@@ -82,17 +82,17 @@ class Histories(Correcting, Recording, Running):
     @precondition(lambda self: self.screens)
     @rule(who=WHO, person=PERSON, said=SAID)
     def hand_over(self, who: int, person: int, said: Said) -> None:
-        """An answer is prepared for somebody else to sign."""
+        """Prepare an answer for someone else to sign."""
         if who in self.screens:
             self.prepare(who, person, said)
 
     def prepare(self, who: int, person: int, said: Said) -> None:
         screen, shown = self.screens[who]
-        made = self.try_to(
+        result = self.try_to(
             self.book.against_answer(who, screen), signoffs.prepare, self.of(who, person), "signoffs:answer:prepared",
             round_id=self.round_ids[screen.vote], shown=shown, **self.contents(said),
         )  # fmt: skip
-        if made:
+        if result:
             self.book.votes[screen.vote].prepared[who] = (person, said, screen)
 
     def place(self, who: int, person: int, said: Said) -> None:
@@ -111,18 +111,18 @@ class Histories(Correcting, Recording, Running):
     @precondition(lambda self: self.placed)
     @rule(which=st.integers(0, 30))
     def send_again(self, which: int) -> None:
-        """The same form once more, by a second press or a lost answer: the same receipt, and no second act.
+        """Resubmit a form and check idempotency: the same receipt, and no second sign-off.
 
-        With another answer in it, the form is refused: the person would take the one for the other.
+        Reusing the key for a different answer must be rejected.
         """
         vote, acts = max(self.placed.items())
         who, key, digest = acts[which % len(acts)]
-        before, said = self.ledger(), self.sent.get(key)  # None: a withdrawal's
+        before, answer = self.ledger(), self.sent.get(key)  # None for a withdrawal.
         form = {"round_id": self.round_ids[vote], "shown": db.read(self.shown, self.staff, who), "key": key}
-        if said is not None:
-            again = db.run(signoffs.sign, self.of(who), **form, **self.contents(said))
+        if answer is not None:
+            again = db.run(signoffs.sign, self.of(who), **form, **self.contents(answer))
             assert again.digest == digest
-        if said is None or said.decision != "abstain":
+        if answer is None or answer.decision != "abstain":
             with pytest.raises(StaleDataError):
                 db.run(signoffs.sign, self.of(who), **form, decision="abstain")
         assert self.ledger() == before
@@ -130,7 +130,7 @@ class Histories(Correcting, Recording, Running):
     @precondition(lambda self: self.book.vote)
     @rule(who=WHO, person=PERSON)
     def withdraw(self, who: int, person: int) -> None:
-        """A company takes back what stands."""
+        """Withdraw a member's current answer."""
         vote, key = self.book.votes[-1], new_id()
         receipt = self.try_to(
             self.book.against_withdrawing(vote, who), signoffs.withdraw, self.of(who, person), "signoffs:signoff:placed",
@@ -143,9 +143,9 @@ class Histories(Correcting, Recording, Running):
     @precondition(lambda self: self.objections())
     @rule(which=st.integers(0, 10), lift=st.booleans())
     def treat_objection(self, which: int, lift: bool) -> None:
-        """Staff answer a reservation, or the company lifts it."""
-        found = self.objections()
-        who, place = found[which % len(found)]
+        """Answer a reservation as staff, or lift it as the member."""
+        reservations = self.objections()
+        who, place = reservations[which % len(reservations)]
         vote = self.book.votes[-1]
         placed = vote.acts[who][place]
         view = db.read(
@@ -154,23 +154,23 @@ class Histories(Correcting, Recording, Running):
         reservation = view[place].reservation
         assert reservation is not None
         if lift:
-            made = self.try_to(
+            result = self.try_to(
                 self.book.against_lifting(vote, who, placed), signoffs.lift_reservation, self.of(who),
                 reservation_id=reservation.id, shown=reservation.digest,
             )  # fmt: skip
         else:
-            made = self.try_to(
+            result = self.try_to(
                 self.book.against_answering_objection(vote, placed), signoffs.answer_reservation, self.staff,
                 reservation_id=reservation.id, answer="It is the law's own word.",
             )  # fmt: skip
-        if made:
+        if result:
             self.book.treat_objection(vote, placed, "lifted" if lift else "answered")
 
-    # --- time, and how it ends ------------------------------------------------------------------
+    # --- Time, closing and issuance ---
 
     @rule(hours=st.sampled_from([1, 12, 24, 24 * 4]), worker=st.booleans())
     def wait(self, hours: int, worker: bool) -> None:
-        """Time passes; the worker may have looked since, or not yet."""
+        """Advance the clock, and optionally run the worker."""
         self.book.now += timedelta(hours=hours)
         self.waits += 1
         if worker:
@@ -181,11 +181,11 @@ class Histories(Correcting, Recording, Running):
     @precondition(lambda self: self.book.vote)
     @rule(cancel=st.sampled_from([False, False, False, True]))
     def close(self, cancel: bool) -> None:
-        """Staff declare the result early, or call the vote off."""
+        """Close the round early or cancel it."""
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
         if vote.state != "open":
             before = self.ledger()
-            with suppress(PortalError):  # whether it is refused or shown what is, is the page's business
+            with suppress(PortalError):  # Either outcome is fine as long as nothing changes.
                 db.run(signoffs.close_round, self.staff, round_id=round_id)
             assert self.ledger() == before
         elif cancel:
@@ -199,7 +199,7 @@ class Histories(Correcting, Recording, Running):
     @precondition(lambda self: self.book.vote)
     @rule(officer=st.integers(0, OFFICERS - 1), refuse=st.sampled_from([False, False, False, False, True]))
     def countersign(self, officer: int, refuse: bool) -> None:
-        """An officer signs the carried letter, or sends it back."""
+        """Countersign the carried letter or return it to drafting."""
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
         act = self.act(self.world.officers[officer])
         if refuse:
@@ -208,28 +208,28 @@ class Histories(Correcting, Recording, Running):
                 self.book.refuse(vote)
             return
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
-        made = self.try_to(
+        result = self.try_to(
             self.book.against_countersigning(vote, officer), signoffs.countersign, act, round_id=round_id,
             revision_digest=view.revision_digest, frame_digest=view.frame_digest,
         )  # fmt: skip
-        if made:
+        if result:
             self.book.countersign(vote, officer)
 
     @precondition(lambda self: self.book.vote and self.book.vote.state != "open")
     @rule()
     def issue(self) -> None:
-        """The letter gets its number; pressed again, it is the same letter."""
+        """Reserve the letter's number. Repeating this must return the same letter."""
         against, letter_id = self.book.against_issuing(), self.letter_ids[-1]
-        made = self.try_to(against, issuance.reserve, self.staff, letter_id=letter_id, house=self.house)
-        if made:
+        result = self.try_to(against, issuance.reserve, self.staff, letter_id=letter_id, house=self.house)
+        if result:
             self.book.issue()
-            assert self.issues.setdefault(letter_id, made.id) == made.id, "a second letter"
-            self.check_record(made)
+            assert self.issues.setdefault(letter_id, result.id) == result.id, "a second letter"
+            self.check_record(result)
 
     @precondition(lambda self: self.book.letter.issue)
     @rule(step=st.sampled_from(["sealed", "sealed", "published", "withdrawn"]))
     def after_issue(self, step: str) -> None:
-        """The letter is sealed, as often as the worker tries; then published or withdrawn."""
+        """Seal the letter, possibly repeatedly, or publish or withdraw it."""
         letter, issue_id = self.book.letter, self.issues[self.letter_ids[-1]]
         if step == "sealed":
             issuance.seal(self.staff, issue_id=issue_id, house=self.house)
@@ -244,7 +244,7 @@ class Histories(Correcting, Recording, Running):
 
     @rule()
     def go_on(self) -> None:
-        """What comes next in a campaign where nothing goes wrong, so that many histories have an end."""
+        """Take the next step on the happy path, so that many histories reach an end."""
         vote, letter = self.book.vote, self.book.letter
         if letter.given_up or letter.issue in {"published", "withdrawn"}:
             self.give_up_or_begin_anew()
@@ -263,8 +263,8 @@ class Histories(Correcting, Recording, Running):
         elif vote.reached(self.book.now) or self.book.now >= vote.deadline:
             self.close(cancel=False)
         else:
-            silent = [one for one in vote.roll if one not in vote.given()]
-            if silent:
-                self.answer(silent[0], 0, YES)
+            unanswered = [member for member in vote.roll if member not in vote.given()]
+            if unanswered:
+                self.answer(unanswered[0], 0, YES)
             else:
                 self.wait(24, worker=True)

@@ -1,4 +1,4 @@
-"""What a company said by telephone: one of the staff enters it, another confirms it."""
+"""State machine rules for offline answers."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ FILES = SimpleNamespace(put=digest_bytes)
 
 
 class Recording(Beginning):
-    """The rules for it."""
+    """Rules in which one staff user records an answer and another confirms it."""
 
     def against_hearing(self, vote: Vote, who: int, at: datetime) -> set[str]:
-        """What the company has answered itself is never replaced by what staff heard, nor a later word."""
+        """Return an error if the member has answered directly or has given a later answer."""
         last = vote.acts.get(who, [None])[-1]
         if last is None:
             return set()
@@ -35,27 +35,27 @@ class Recording(Beginning):
     @precondition(lambda self: self.screens)
     @rule(who=WHO, person=st.integers(0, 1), said=SAID)
     def enter_what_was_said(self, who: int, person: int, said: Said) -> None:
-        """It counts for nothing yet."""
+        """Record an offline answer, which does not count yet."""
         if who not in self.screens:
             return
         screen, shown = self.screens[who]
         vote = self.book.votes[screen.vote]
         at = self.book.now - timedelta(seconds=1)
-        against = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
-        made = self.try_to(
-            against or ({LATE} if who in vote.heard else set()), offline.enter, self.secretary(person),
+        expected_errors = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
+        result = self.try_to(
+            expected_errors or ({LATE} if who in vote.heard else set()), offline.enter, self.secretary(person),
             "signoffs:answer:heard", round_id=self.round_ids[screen.vote], member_id=self.member(who),
             heard=Heard("Speaker of the company", "Head of Legal", Channel.telephone, at), shown=shown,
             uploads=[members.Upload("note.txt", b"They rang at nine.")], files=FILES, key=new_id(),
             **self.contents(said),
         )  # fmt: skip
-        if made:
+        if result:
             vote.heard[who] = (person, said, screen, at)
 
     @precondition(lambda self: self.book.vote)
     @rule(who=WHO, said=SAID)
     def hear(self, who: int, said: Said) -> None:
-        """A company rings today; tomorrow somebody looks at the note."""
+        """Record and confirm an offline answer in one step."""
         self.look(who)
         self.enter_what_was_said(who, 0, said)
         if self.book.votes[-1].heard:
@@ -64,24 +64,24 @@ class Recording(Beginning):
     @precondition(lambda self: self.book.vote and self.book.vote.heard)
     @rule(which=st.integers(0, 3), person=st.integers(0, 1))
     def confirm_what_was_said(self, which: int, person: int) -> None:
-        """Somebody else of the staff has looked at the note: now it is the company's answer."""
+        """Confirm a pending offline answer, which makes it the member's answer."""
         vote, round_id = self.book.votes[-1], self.round_ids[-1]
         who = sorted(vote.heard)[which % len(vote.heard)]
-        entered_by, said, screen, at = vote.heard[who]
-        against = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
-        against |= {NOT_ALLOWED} if person == entered_by else set()
-        found = [
-            one
-            for one in db.read(offline.of_round, self.staff, round_id=round_id)
-            if (one.member_id, one.state) == (self.member(who), "waiting")
+        entered_by, answer, screen, at = vote.heard[who]
+        expected_errors = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
+        expected_errors |= {NOT_ALLOWED} if person == entered_by else set()
+        pending = [
+            entry
+            for entry in db.read(offline.of_round, self.staff, round_id=round_id)
+            if (entry.member_id, entry.state) == (self.member(who), "waiting")
         ]
         receipt = self.try_to(
-            against, offline.confirm, self.secretary(person), "signoffs:act:recorded", heard_id=found[0].id,
-            shown=found[0].digest,
+            expected_errors, offline.confirm, self.secretary(person), "signoffs:act:recorded", heard_id=pending[0].id,
+            shown=pending[0].digest,
         )  # fmt: skip
         if receipt:
             del vote.heard[who]
-            self.book.sign(who, said, screen, at)
-            key = f"heard-{found[0].id}"
+            self.book.sign(who, answer, screen, at)
+            key = f"heard-{pending[0].id}"
             self.placed.setdefault(len(self.round_ids) - 1, []).append((who, key, receipt.digest))
-            self.sent[key] = said
+            self.sent[key] = answer

@@ -1,7 +1,7 @@
-"""A campaign up to its vote: who takes part, the works lists, the letter; and how anything is done at all.
+"""The base state machine, with rules for participation, works lists and drafting.
 
-Every act is a use case of a room's service. It is accepted exactly where the book has nothing against it; a
-refused one leaves no trace. After each step the portal is looked at again (`looking`).
+Every action calls a service function. It must succeed exactly when the model predicts no error, and a
+rejected action must change nothing. The checks in `invariants` run after each step.
 """
 
 from __future__ import annotations
@@ -44,19 +44,19 @@ from tests.signoffs.histories.vote import Said, Screen
 from tests.signoffs.stage import AT
 
 STEPS = 50
-"""Of a whole history."""
+"""The number of steps in a complete history."""
 NEXT = {"none": "fill", "draft": "submit", "submitted": "return", "accepted": "return", "returned": "submit"}
-"""What is done to a works list that is so far."""
+"""The next action for a works list in each state."""
 
 
 class Beginning(Looking, RuleBasedStateMachine):
-    """One campaign up to its vote. ``world``, ``house`` and ``database`` are the test's."""
+    """A campaign up to its first round. The test sets ``world``, ``house`` and ``database``."""
 
     world: World
     house: Any
     database: db.Database
     seen: Counter[str]
-    """What happened over all histories of a run, so that nobody takes idle ones for a proof."""
+    """Counts of the actions across all histories in a run, to show that they were not trivial."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -73,12 +73,12 @@ class Beginning(Looking, RuleBasedStateMachine):
         midway=st.sampled_from([True, True, False]), two_people=st.sampled_from([False, False, False, True])
     )
     def begin(self, midway: bool, two_people: bool) -> None:
-        """On the first day, or when most companies are in and the letter is published."""
+        """Start on the first day, or with most members joined and the letter published."""
         start = self.world.midway if midway else self.world.first_day
         self.campaign_id, self.letter_ids = start.campaign_id, [start.letter_id]
         companies = [
-            Company(str(one.member_id), category_of(number), weight_of(number))
-            for number, (one, _) in enumerate(self.world.people)
+            Company(str(signatory.member_id), category_of(number), weight_of(number))
+            for number, (signatory, _) in enumerate(self.world.people)
         ]
         self.book = Book(AT + timedelta(days=1), companies, [Letter(["A"] if midway else [])])
         for who in range(start.joined):
@@ -95,10 +95,10 @@ class Beginning(Looking, RuleBasedStateMachine):
             db.run(want_two_people, system_actor(self.book.now))
 
     def go_on(self) -> None:
-        """What comes next where nothing goes wrong; what a step does that would lead nowhere."""
+        """Take the next step on the happy path. Rules call this instead of doing nothing."""
         raise NotImplementedError
 
-    # --- acting ---------------------------------------------------------------------------------
+    # --- Helpers ---
 
     def act(self, who: Actor) -> Actor:
         return at(who, self.book.now)
@@ -108,7 +108,7 @@ class Beginning(Looking, RuleBasedStateMachine):
         return self.act(self.world.staff)
 
     def secretary(self, person: int) -> Actor:
-        """One of two of the staff."""
+        """Return one of the two staff actors."""
         return self.act([self.world.staff, self.world.colleague][person])
 
     def of(self, who: int, person: int = 0) -> Actor:
@@ -117,11 +117,15 @@ class Beginning(Looking, RuleBasedStateMachine):
     def try_to(
         self, against: set[str], use_case: Callable[..., Any], act: Actor, logged: str = "", **kw: Any
     ) -> Any:
-        """Carry it out; None where it was refused, as it had to be. *logged* is in the log afterwards."""
+        """Run an operation and return a truthy result, or None if it was rejected as expected.
+
+        *against* holds the acceptable error codes; if empty, the operation must succeed. *logged* is the kind
+        of audit log entry that it must then write.
+        """
         before, name = self.ledger(), use_case.__name__
-        made, refused = None, None
+        result, refused = None, None
         try:
-            made = db.run(use_case, act, **kw)
+            result = db.run(use_case, act, **kw)
         except PortalError as error:
             refused = error
         self.seen[f"not {name}" if refused else name] += 1
@@ -131,36 +135,36 @@ class Beginning(Looking, RuleBasedStateMachine):
             return None
         assert not against, f"{name} was accepted in spite of {against}"
         assert not logged or logged in self.logged_since(before), "the log does not tell of it"
-        return True if made is None else made
+        return True if result is None else result
 
-    # --- the campaign, the works lists ----------------------------------------------------------
+    # --- Participation and works lists ---
 
     @rule(who=WHO, part=st.sampled_from(["joined", "joined", "declined", "left"]))
     def take_part(self, who: int, part: str) -> None:
-        """A company is invited if it was not; else it joins, declines or leaves."""
-        one = self.book.companies[who]
-        here = {"campaign_id": self.campaign_id}
-        if one.part == part:
+        """Invite a member or, if it is already invited, join, decline or leave."""
+        company = self.book.companies[who]
+        scope = {"campaign_id": self.campaign_id}
+        if company.part == part:
             self.go_on()
             return
-        if one.part == "unasked":
-            self.try_to(set(), campaigns.invite_members, self.staff, member_ids=[one.member_id], **here)
-            one.part = "invited"
+        if company.part == "unasked":
+            self.try_to(set(), campaigns.invite_members, self.staff, member_ids=[company.member_id], **scope)
+            company.part = "invited"
             return
-        against = self.book.against_part(who, part)
+        expected_errors = self.book.against_part(who, part)
         if part == "left":
-            made = self.try_to(against, signoffs.leave_campaign, self.of(who), **here)
+            result = self.try_to(expected_errors, signoffs.leave_campaign, self.of(who), **scope)
         else:
-            made = self.try_to(
-                against,
+            result = self.try_to(
+                expected_errors,
                 campaigns.answer,
                 self.of(who),
-                member_id=one.member_id,
+                member_id=company.member_id,
                 join=part == "joined",
-                **here,
+                **scope,
             )
-        if made:
-            one.part = part
+        if result:
+            company.part = part
 
     @rule(
         who=WHO,
@@ -168,40 +172,44 @@ class Beginning(Looking, RuleBasedStateMachine):
         rows=st.integers(1, 3),
     )
     def works_list(self, who: int, step: str, rows: int) -> None:
-        """A works list is filled, submitted, accepted, returned."""
+        """Fill, submit, accept or return a works list."""
         if step == "next":
             step = NEXT[self.book.companies[who].list]
-        one, against = self.book.companies[who], self.book.against_list(who, step)
-        here = {"campaign_id": self.campaign_id, "member_id": one.member_id}
+        company, expected_errors = self.book.companies[who], self.book.against_list(who, step)
+        scope = {"campaign_id": self.campaign_id, "member_id": company.member_id}
         if step == "fill":
-            made = self.try_to(against, works.replace_rows, self.of(who), rows=works_of(who, rows), **here)
+            result = self.try_to(
+                expected_errors, works.replace_rows, self.of(who), rows=works_of(who, rows), **scope
+            )
         elif step == "submit":
-            made = self.try_to(
-                against, works.submit, self.of(who), "works:list:submitted", consent="public", **here
+            result = self.try_to(
+                expected_errors, works.submit, self.of(who), "works:list:submitted", consent="public", **scope
             )
         else:
-            latest = db.read(lambda session, _: works.latest_submission(session, *here.values()), self.staff)
-            here["submission_id"] = latest.id if latest else new_id()
+            latest = db.read(lambda session, _: works.latest_submission(session, *scope.values()), self.staff)
+            scope["submission_id"] = latest.id if latest else new_id()
             if step == "accept":
-                made = self.try_to(against, works.accept, self.staff, **here)
+                result = self.try_to(expected_errors, works.accept, self.staff, **scope)
             else:
-                made = self.try_to(against, works.return_, self.staff, reason="Look at the years.", **here)
-        if made:
+                result = self.try_to(
+                    expected_errors, works.return_, self.staff, reason="Look at the years.", **scope
+                )
+        if result:
             self.book.list_step(who, step, rows)
 
-    # --- the letter -----------------------------------------------------------------------------
+    # --- Letters ---
 
     def publish(self, wording: str) -> None:
-        """Freeze a revision with this wording."""
-        made = self.try_to(
+        """Publish a revision with this wording."""
+        result = self.try_to(
             self.book.against_text(wording), put_out, self.staff, "drafting:revision:published",
             letter_id=self.letter_ids[-1], texts=reworded(self.world.texts, wording),
         )  # fmt: skip
-        if made:
+        if result:
             self.book.letter.wordings.append(wording)
 
     def give_up_or_begin_anew(self) -> None:
-        """Give the letter up; where it was, or is issued, begin the next one."""
+        """Abandon the letter or, if it is already abandoned or issued, start the next one."""
         if not self.book.letter.given_up and self.book.letter.issue is None:
             against = self.book.against_giving_up()
             if self.try_to(against, signoffs.abandon_letter, self.staff, letter_id=self.letter_ids[-1]):
@@ -214,21 +222,21 @@ class Beginning(Looking, RuleBasedStateMachine):
         self.book.letters.append(Letter())
         self.publish("A")
 
-    # --- the pages -----------------------------------------------------------------------------
+    # --- Pages ---
 
     @precondition(lambda self: self.book.vote)
     @rule(who=WHO)
     def look(self, who: int) -> None:
-        """A company opens the page; what is on it stays there while the world goes on."""
+        """Load a member's sign-off page and store what it displays, which may later become stale."""
         screen = self.book.screen(who)
         assert screen is not None
         self.screens[who] = (screen, db.read(self.shown, self.staff, who))
 
 
 def want_two_people(session: Any, act: Actor) -> None:
-    """The association's setting that preparer and signatory are two people."""
-    one = members.association(session)
+    """Turn on the association's two-person rule."""
+    association = members.association(session)
     members.set_association(
-        session, act, names=one.names, code=one.code, address=one.address, contact=one.contact,
+        session, act, names=association.names, code=association.code, address=association.address, contact=association.contact,
         choices={"two_people": True},
     )  # fmt: skip

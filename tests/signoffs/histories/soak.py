@@ -1,6 +1,6 @@
-"""The long run in pieces: what is done is noted, and is not done again while the code is the same.
+"""Run the soak test in resumable batches, skipping those already completed for the same code.
 
-``python -m tests.signoffs.histories.soak`` prints the figures of the notes.
+``python -m tests.signoffs.histories.soak`` prints statistics for the completed batches.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ WANTED, PIECES = 2_000, 100
 
 
 def code() -> str:
-    """What the program and this machine are now, as a digest."""
+    """Return a short digest of the source of the portal and the state machine."""
     digest = sha256()
     for folder in ("portal", "tests/signoffs/histories"):
         for path in sorted((ROOT / folder).rglob("*.py")):
@@ -28,35 +28,38 @@ def code() -> str:
 
 
 def notes() -> list[dict[str, object]]:
-    """A line for each piece that was done."""
+    """Return a record for each completed batch."""
     return [json.loads(line) for line in NOTES.read_text().splitlines()] if NOTES.exists() else []
 
 
 def piece(database: str, number: int, run: Callable[[int], Counter[str]]) -> None:
-    """Run seeds until the piece has its whole histories; *run* gives what happened in those of a seed."""
+    """Run seeds until the batch has enough complete histories. *run* returns a seed's action counts."""
     about = {"code": code(), "database": database, "piece": number}
-    if any(about.items() <= one.items() for one in notes()):
+    if any(about.items() <= record.items() for record in notes()):
         return
-    begun, seen = perf_counter(), Counter[str]()
-    for seed in count(number * 1_000 + (0 if database == "sqlite" else 500)):  # each has histories of its own
-        seen += run(seed)
-        if seen["whole histories"] >= WANTED // PIECES:
+    started, counts = perf_counter(), Counter[str]()
+    # Each batch and database has its own seeds.
+    for seed in count(number * 1_000 + (0 if database == "sqlite" else 500)):
+        counts += run(seed)
+        if counts["whole histories"] >= WANTED // PIECES:
             break
     NOTES.parent.mkdir(parents=True, exist_ok=True)
     with NOTES.open("a") as file:
-        file.write(json.dumps({**about, "seconds": round(perf_counter() - begun), **seen}) + "\n")
+        file.write(json.dumps({**about, "seconds": round(perf_counter() - started), **counts}) + "\n")
 
 
 def figures() -> None:
-    """For each code and database: pieces, whole histories, steps, and the time that they took."""
-    found: dict[tuple[str, str], Counter[str]] = {}
-    for one in notes():
-        sums = found.setdefault((str(one["code"]), str(one["database"])), Counter())
+    """Print the batches, histories, steps and time taken for each code version and database."""
+    totals: dict[tuple[str, str], Counter[str]] = {}
+    for record in notes():
+        sums = totals.setdefault((str(record["code"]), str(record["database"])), Counter())
         sums["pieces"] += 1
-        sums.update({key: value for key, value in one.items() if isinstance(value, int) and key != "piece"})
-    for (what, database), sums in found.items():
+        sums.update(
+            {key: value for key, value in record.items() if isinstance(value, int) and key != "piece"}
+        )
+    for (version, database), sums in totals.items():
         print(
-            f"{what} {database}: {sums['pieces']} of {PIECES} pieces, {sums['whole histories']:,} histories of 50 steps "
+            f"{version} {database}: {sums['pieces']} of {PIECES} pieces, {sums['whole histories']:,} histories of 50 steps "
             f"({sums['steps']:,} steps with the shorter ones) in {sums['seconds']:,} s"
         )
 

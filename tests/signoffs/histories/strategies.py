@@ -1,4 +1,4 @@
-"""What Hypothesis draws from: companies, answers, quorum rules."""
+"""Hypothesis strategies for members, answers and quorum rules."""
 
 from hypothesis import strategies as st
 
@@ -27,7 +27,7 @@ SAID = st.one_of(
     st.just(Said("decline", words="Not ours.")),
 )
 SELDOM = st.sampled_from([False] * 5 + [True])
-"""Of what ends everything: in the other cases the campaign goes on."""
+"""True one time in six. Used for actions that end a round or letter."""
 YES = Said("approve", "public", "public", corrections=True)
 
 FEW = st.integers(1, 3)
@@ -50,7 +50,7 @@ RULE = st.builds(
         "reservations": reservations,
         "condition": {"kind": "all", "of": [first, *more]},
     },
-    CONDITION.filter(lambda one: one["kind"] != "declines_at_most"),
+    CONDITION.filter(lambda condition: condition["kind"] != "declines_at_most"),
     st.lists(CONDITION, max_size=1),
     st.sampled_from(["against", "ignored"]),
     st.sampled_from(["count", "hold"]),

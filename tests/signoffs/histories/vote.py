@@ -1,4 +1,4 @@
-"""One vote as it must be seen: the answers, which of them count for a text that was corrected, and the rule."""
+"""A reference model of one round: its answers, their validity after corrections, and its quorum."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ APPROVALS = {"approve", "approve_with_reservation"}
 
 @dataclass(frozen=True)
 class Said:
-    """An answer: what is decided and, of an approval, what is allowed; ``words`` is the reason or objection."""
+    """A decision and, for an approval, its consents. ``words`` is the reason or reservation."""
 
     decision: str
     naming: str | None = None
@@ -24,7 +24,7 @@ class Said:
 
 @dataclass(frozen=True)
 class Screen:
-    """What a company had before it: the vote, the wording of the text, how many works its list has."""
+    """What a member's page displayed: the round, the text's wording and the size of its works list."""
 
     vote: int
     wording: str
@@ -33,16 +33,16 @@ class Screen:
 
 @dataclass
 class Placed:
-    """An answer as it was placed; ``reservation`` is where its objection has got to."""
+    """A recorded answer. ``reservation`` is the state of its reservation, if any."""
 
     said: Said
     screen: Screen
     works: int
     at: datetime
-    """When the company said it."""
+    """When the member gave the answer."""
     reservation: str | None = None
     heard: bool = False
-    """Whether staff recorded it."""
+    """Whether it is an offline answer."""
 
     @property
     def voice(self) -> str | None:
@@ -53,7 +53,7 @@ class Placed:
 
 @dataclass
 class Correction:
-    """An editorial correction that joined the vote, and who objected to it."""
+    """A confirmed correction and the members that objected to it."""
 
     wording: str
     until: datetime
@@ -62,7 +62,7 @@ class Correction:
 
 @dataclass
 class Voter:
-    """A line of the roll, as `brute` reads it."""
+    """A roll entry in the form that `evaluate_by_brute_force` expects."""
 
     member_id: str
     category: str
@@ -72,7 +72,7 @@ class Voter:
 
 @dataclass
 class Vote:
-    """One round. ``roll``: each company's line as it was when the vote opened."""
+    """A round. ``roll`` holds each member's entry as of its opening."""
 
     letter: int
     text: int
@@ -88,68 +88,77 @@ class Vote:
     prepared: dict[int, tuple[int, Said, Screen]] = field(default_factory=dict)
     corrections: list[Correction] = field(default_factory=list)
     proposed: tuple[int, str] | None = None
-    """Who of the staff has proposed which wording."""
+    """The pending correction, as (staff user, wording)."""
     heard: dict[int, tuple[int, Said, Screen, datetime]] = field(default_factory=dict)
-    """By company, who of the staff has entered which answer that waits for a second person."""
+    """Pending offline answers by member, each with the staff user who entered it."""
     countersigning: str | None = None
     signatures: set[int] = field(default_factory=set)
     frozen: bool = False
     left: set[int] = field(default_factory=set)
-    """Who withdrew after the letter had its number."""
+    """Members that withdrew after the letter received its number."""
 
     def given(self) -> dict[int, Placed]:
-        """One company, one voice: the last act of each, unless it was taken back."""
+        """Return each member's latest answer, omitting members that have withdrawn."""
         return {who: acts[-1] for who, acts in self.acts.items() if acts and acts[-1].voice is not None}
 
     def since(self, placed: Placed) -> list[Correction]:
-        """The corrections between the text that was answered and the one there is now."""
-        wordings = [one.wording for one in self.corrections]
+        """Return the corrections between the answered text and the current one."""
+        wordings = [correction.wording for correction in self.corrections]
         if placed.screen.wording not in wordings:
             return self.corrections
         return self.corrections[len(wordings) - wordings[::-1].index(placed.screen.wording) :]
 
     def bearing(self, who: int, placed: Placed, now: datetime) -> str:
-        """Whether an answer counts for the text as it is now, waits for the time to object, or is stale."""
+        """Return an answer's validity for the current text: "counts", "waits" or "stale"."""
         later, now = self.since(placed), self.ended or now
         if not later or placed.said.decision not in APPROVALS:
             return "counts"
-        if not placed.said.corrections or any(who in one.objected for one in later):
+        if not placed.said.corrections or any(who in correction.objected for correction in later):
             return "stale"
-        return "waits" if any(now < one.until for one in later) else "counts"
+        return "waits" if any(now < correction.until for correction in later) else "counts"
 
     def standing(self, now: datetime) -> dict[int, Placed]:
-        """The answers that count."""
-        return {who: one for who, one in self.given().items() if self.bearing(who, one, now) == "counts"}
+        """Return the answers that count."""
+        return {
+            who: placed for who, placed in self.given().items() if self.bearing(who, placed, now) == "counts"
+        }
 
     def waits(self, now: datetime) -> bool:
-        """Whether an approval waits for the time to object."""
-        return any(self.bearing(who, one, now) == "waits" for who, one in self.given().items())
+        """Return True if an approval is waiting for an objection period to end."""
+        return any(self.bearing(who, placed, now) == "waits" for who, placed in self.given().items())
 
     def reached(self, now: datetime) -> bool:
-        """The rule, counted by hand. A company's works are those that it has signed with."""
+        """Evaluate the rule by brute force, taking the number of works from a member's answer if any."""
         standing = self.standing(now)
         roll = [
             Voter(
-                one.member_id, one.category, one.weight, standing[who].works if who in standing else one.works
+                voter.member_id,
+                voter.category,
+                voter.weight,
+                standing[who].works if who in standing else voter.works,
             )
-            for who, one in self.roll.items()
+            for who, voter in self.roll.items()
         ]
-        return brute(self.rule, roll, {self.roll[who].member_id: one.voice for who, one in standing.items()})
+        return brute(
+            self.rule, roll, {self.roll[who].member_id: placed.voice for who, placed in standing.items()}
+        )
 
     def tally(self, now: datetime) -> dict[str, int]:
-        """How many stand how; ``held`` only where there are any."""
-        voices = [one.voice for one in self.standing(now).values()]
+        """Return the vote counts, omitting ``held`` if zero."""
+        voices = [placed.voice for placed in self.standing(now).values()]
         held = voices.count("reserve") if self.rule["reservations"] == "hold" else 0
-        found = {
+        counts = {
             "roll": len(self.roll),
             "approved": voices.count("approve") + voices.count("reserve") - held,
             "declined": voices.count("decline"),
             "abstained": voices.count("abstain"),
             "unanswered": len(self.roll) - len(voices),
         }
-        return {**found, "held": held} if held else found
+        return {**counts, "held": held} if held else counts
 
     def signatories(self, now: datetime) -> dict[int, Said]:
-        """Who stands under the letter, in its order, and what each allowed."""
+        """Return the letter's signatories in order, with their consents."""
         counts = {"approve"} if self.rule["reservations"] == "hold" else {"approve", "reserve"}
-        return {who: one.said for who, one in sorted(self.standing(now).items()) if one.voice in counts}
+        return {
+            who: placed.said for who, placed in sorted(self.standing(now).items()) if placed.voice in counts
+        }

@@ -1,8 +1,8 @@
-"""The quorum rule once more, written another way: integers only, member by member, nothing of the portal."""
+"""An independent quorum evaluator for differential testing. Uses only integers and no portal code."""
 
 
 def brute(rule, roll, votes):
-    """Whether *votes* (member id to the word for how it stands) reach the parsed *rule* among *roll*."""
+    """Return True if *votes* (member id to choice) meet the parsed *rule* for *roll*."""
 
     def share(text):
         top, _, bottom = str(text).partition("/")
@@ -15,9 +15,9 @@ def brute(rule, roll, votes):
     def holds(condition):
         kind = condition["kind"]
         if kind == "all":
-            return False not in [holds(one) for one in condition["of"]]
+            return False not in [holds(child) for child in condition["of"]]
         if kind == "any":
-            return True in [holds(one) for one in condition["of"]]
+            return True in [holds(child) for child in condition["of"]]
         if kind == "count":
             return len([1 for voter in roll if approves(voter)]) >= condition["at_least"]
         if kind == "category_at_least":

@@ -1,4 +1,4 @@
-"""Rules, rolls and votes at random, for tests that want very many of them."""
+"""Generate random quorum rules, rolls and votes for high-volume tests."""
 
 import random
 from typing import Any
@@ -9,7 +9,7 @@ CATEGORIES = ("animation", "music", "games")
 
 
 def plain(chance: random.Random) -> dict[str, Any]:
-    """One condition that has no parts."""
+    """Return a random condition that is not a group."""
     kind = chance.choice(
         ["count", "share", "share", "category_at_least", "must_include", "declines_at_most", "works_at_least"]
     )
@@ -33,7 +33,7 @@ def plain(chance: random.Random) -> dict[str, Any]:
 
 
 def condition(chance: random.Random, depth: int = 1) -> dict[str, Any]:
-    """One condition, nested as deep as a rule may be."""
+    """Return a random condition, nested up to the maximum depth."""
     if depth == 4 or chance.random() < 0.5:
         return plain(chance)
     parts = [condition(chance, depth + 1) for _ in range(chance.randint(1, 3))]
@@ -41,7 +41,7 @@ def condition(chance: random.Random, depth: int = 1) -> dict[str, Any]:
 
 
 def rule(chance: random.Random) -> dict[str, Any]:
-    """A parsed rule."""
+    """Return a random parsed rule."""
     return parse_rule({
         "condition": condition(chance), "abstentions": chance.choice(["ignored", "against"]),
         "reservations": chance.choice(["count", "hold"]),
@@ -49,7 +49,7 @@ def rule(chance: random.Random) -> dict[str, Any]:
 
 
 def roll(chance: random.Random, most: int = 9) -> tuple[Voter, ...]:
-    """Up to *most* members; a weight or a works list may be 0."""
+    """Return a roll of up to *most* members. Weights and numbers of works may be 0."""
     return tuple(
         Voter(f"m{n}", chance.choice(CATEGORIES), chance.randint(0, 4), chance.randint(0, 300))
         for n in range(chance.randint(0, most))
@@ -57,6 +57,6 @@ def roll(chance: random.Random, most: int = 9) -> tuple[Voter, ...]:
 
 
 def votes(chance: random.Random, voters: tuple[Voter, ...]) -> dict[str, VoteChoice]:
-    """How some of them stand."""
+    """Return random votes for some of *voters*."""
     voices = [*VoteChoice, None, VoteChoice.approve]
     return {voter.member_id: voice for voter in voters if (voice := chance.choice(voices)) is not None}

@@ -1,7 +1,7 @@
-"""Counts a vote by the English sentence that people read, not by the rule's data.
+"""Evaluate a quorum rule from its English description rather than its JSON.
 
-Whoever opens a vote, signs in it or reads the letter sees the rule as a sentence. So this evaluator knows
-nothing of the data: it reads the sentence as a careful person would, and counts heads.
+Staff, signers and readers of the letter see only the description. Parsing it independently tests that it
+means the same as the rule.
 """
 
 import re
@@ -20,12 +20,12 @@ _NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")  # fmt: skip
 
 
 class Reader:
-    """One sentence, one roll, one state of the votes."""
+    """An evaluator for one rule description, roll and set of votes."""
 
     def __init__(self, sentence: str, roll: tuple[Voter, ...], votes: Mapping[str, str]) -> None:
-        found = re.fullmatch(r"The letter is carried when (.*?)\. ([A-Z].*?\.) (An approval .*)", sentence)
-        assert found, sentence
-        self.rest, abstentions, reservations = found.groups()
+        match = re.fullmatch(r"The letter is carried when (.*?)\. ([A-Z].*?\.) (An approval .*)", sentence)
+        assert match, sentence
+        self.rest, abstentions, reservations = match.groups()
         abstainers_decline = {
             "Abstentions count as declining.": True, "Whoever abstains is left out of the count.": False,
         }[abstentions]  # fmt: skip
@@ -33,30 +33,35 @@ class Reader:
             "An approval with a reservation counts as an approval.": True,
             "An approval with a reservation counts once the reservation is lifted.": False,
         }[reservations]
-        said = {_hashable(voter): votes.get(voter.member_id) for voter in roll}
+        choices = {_hashable(voter): votes.get(voter.member_id) for voter in roll}
         self.yes = [
-            v for v, voice in said.items() if voice == "approve" or (voice == "reserve" and reserved_counts)
+            v
+            for v, voice in choices.items()
+            if voice == "approve" or (voice == "reserve" and reserved_counts)
         ]
         self.no = [
             v
-            for v, voice in said.items()
+            for v, voice in choices.items()
             if voice == "decline" or (voice == "abstain" and abstainers_decline)
         ]
-        counted = [v for v, voice in said.items() if voice != "abstain" or abstainers_decline]
-        self.of = {"all members on the roll": counted, "those who answered": [v for v in counted if said[v]]}
+        counted = [v for v, voice in choices.items() if voice != "abstain" or abstainers_decline]
+        self.of = {
+            "all members on the roll": counted,
+            "those who answered": [v for v in counted if choices[v]],
+        }
 
     def holds(self) -> bool:
-        """Whether the whole sentence is true now."""
+        """Return True if the votes satisfy the description."""
         result = self._joined()
         assert self.rest == "", self.rest
         return result
 
     def _joined(self) -> bool:
         parts, word = [self._part()], None
-        while found := re.match(r" (and|or) ", self.rest):
-            assert word in {None, found[1]}, "and, or: nobody could say which comes first"
-            word = found[1]
-            self.rest = self.rest[found.end() :]
+        while match := re.match(r" (and|or) ", self.rest):
+            assert word in {None, match[1]}, "and, or: nobody could say which comes first"
+            word = match[1]
+            self.rest = self.rest[match.end() :]
             parts.append(self._part())
         return any(parts) if word == "or" else all(parts)
 
@@ -72,9 +77,9 @@ class Reader:
             (_DECLINES, lambda n: len(self.no) <= int(n)), (_NAMES, self._names),
             (_WORKS, lambda n: sum(voter[3] for voter in self.yes) >= int(n)),
         ):  # fmt: skip
-            if found := pattern.match(self.rest):
-                self.rest = self.rest[found.end() :]
-                return bool(judge(*found.groups()))
+            if match := pattern.match(self.rest):
+                self.rest = self.rest[match.end() :]
+                return bool(judge(*match.groups()))
         raise AssertionError(f"nobody would understand: {self.rest}")
 
     def _share(
@@ -84,8 +89,8 @@ class Reader:
         yes, everybody = sum(map(size, self.yes)), sum(map(size, self.of[of]))
         if bound is None:
             return yes == everybody > 0
-        there, needed = yes * int(below or 1), everybody * int(above or 1)
-        return yes > 0 and (there > needed if bound == "more than" else there >= needed)
+        reached, needed = yes * int(below or 1), everybody * int(above or 1)
+        return yes > 0 and (reached > needed if bound == "more than" else reached >= needed)
 
     def _category(self, n: str, category: str) -> bool:
         return [voter[1] for voter in self.yes].count(category) >= int(n)
