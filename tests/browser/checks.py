@@ -20,61 +20,61 @@ def all_loads(walks: Mapping[str, Seen]) -> Iterator[Load]:
 
 
 def violations(walks: Mapping[str, Seen], *, of: set[str] | None = None) -> list[Violation]:
-    """What breaks the rules in *of*; without it, those of accessibility."""
+    """Return the violations of the rules in *of*, or by default of the accessibility rules."""
     ours = CRAMPED | {"layout shift"}
     return [
-        one
+        violation
         for seen in walks.values()
-        for one in seen.violations
-        if (one.rule in of if of is not None else one.rule not in ours)
+        for violation in seen.violations
+        if (violation.rule in of if of is not None else violation.rule not in ours)
     ]
 
 
 class PageChecks:
     min_responses: ClassVar[int]
-    """A walk that saw no more responses than this did not work."""
+    """A walk with no more responses than this is considered broken."""
 
     def test_accessibility(self, walks: Mapping[str, Seen]) -> None:
-        """No violation of WCAG 2.2 A and AA or of good practice on any page, in any language, light or dark."""
+        """No page violates WCAG 2.2 A or AA or best practice, in any language, light or dark."""
         npm_packages()
-        found = violations(walks)
-        assert not found, pages.grouped(found)
+        failures = violations(walks)
+        assert not failures, pages.grouped(failures)
 
     def test_there_is_room_for_every_text(self, walks: Mapping[str, Seen]) -> None:
-        """At 320 px, with text at 200 %, in the soak at 200 % zoom too: nothing reaches out, is cut off or lies on something else."""
-        found = violations(walks, of=CRAMPED)
-        assert not found, pages.grouped(found)
+        """Nothing overflows, is clipped or overlaps at 320 px, 200 % text or (in the soak) 200 % zoom."""
+        failures = violations(walks, of=CRAMPED)
+        assert not failures, pages.grouped(failures)
 
     def test_nothing_moves_while_a_page_loads(self, walks: Mapping[str, Seen]) -> None:
-        found = violations(walks, of={"layout shift"})
-        assert not found, pages.grouped(found)
+        failures = violations(walks, of={"layout shift"})
+        assert not failures, pages.grouped(failures)
 
     def test_a_page_weighs_little(self, walks: Mapping[str, Seen]) -> None:
-        """At first visit at most 100 KB on the wire without fonts, in at most 5 requests."""
-        heaviest = sorted(all_loads(walks), key=lambda one: -one.weight)
+        """A first visit transfers at most 100 KB, excluding fonts, in at most 5 requests."""
+        heaviest = sorted(all_loads(walks), key=lambda load: -load.weight)
         print(
-            *(f"{one.weight:7} bytes in {len(one.bytes)} requests: {one.where}" for one in heaviest[:5]),
+            *(f"{load.weight:7} bytes in {len(load.bytes)} requests: {load.where}" for load in heaviest[:5]),
             sep="\n",
         )
         assert heaviest[0].weight > 5_000, "nothing was weighed"
         heavy = [
-            f"{one.weight} bytes: {one.where} {one.bytes}" for one in heaviest if one.weight > MOST_BYTES
+            f"{load.weight} bytes: {load.where} {load.bytes}" for load in heaviest if load.weight > MOST_BYTES
         ]
         assert heavy == []
         many = [
-            f"{len(one.bytes)}: {one.where} {list(one.bytes)}"
-            for one in heaviest
-            if len(one.bytes) > MOST_REQUESTS
+            f"{len(load.bytes)}: {load.where} {list(load.bytes)}"
+            for load in heaviest
+            if len(load.bytes) > MOST_REQUESTS
         ]
         assert many == []
 
     def test_the_console_is_silent(self, walks: Mapping[str, Seen]) -> None:
-        assert {text: one.where for one in all_loads(walks) for text in one.console} == {}
+        assert {text: load.where for load in all_loads(walks) for text in load.console} == {}
 
     def test_nothing_comes_from_elsewhere(self, walks: Mapping[str, Seen]) -> None:
-        assert {url: one.where for one in all_loads(walks) for url in one.elsewhere} == {}
+        assert {url: load.where for load in all_loads(walks) for url in load.elsewhere} == {}
 
     def test_every_answer_has_the_whole_policy(self, walks: Mapping[str, Seen]) -> None:
-        answers = {url: policy for one in all_loads(walks) for url, policy in one.policies.items()}
+        answers = {url: policy for load in all_loads(walks) for url, policy in load.policies.items()}
         assert len(answers) > self.min_responses
         assert {url: policy for url, policy in answers.items() if policy != CONTENT_SECURITY_POLICY} == {}

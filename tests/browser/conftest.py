@@ -1,7 +1,7 @@
-"""What the tests of the pages share: a browser, and a walk through the portal in each of its states.
+"""Fixtures for browser tests: a browser, and a walk through the portal in each of its states.
 
-A browser is closed with its module: while it is open its driver runs an event loop in the thread of the tests, and
-others (the seal's) could not run their own.
+The browser is module-scoped. While it is open, Playwright runs an event loop in the test thread, which would
+stop the sealing code from running its own.
 """
 
 from collections.abc import Iterator, Mapping
@@ -19,8 +19,8 @@ from tests.support.servers import headless
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    with headless() as one:
-        yield one
+    with headless() as instance:
+        yield instance
 
 
 @pytest.fixture(scope="module")
@@ -30,7 +30,7 @@ def axe_source() -> str:
 
 @pytest.fixture(scope="class")
 def routes() -> dict[str, str]:
-    """The routes that answer a GET, by endpoint; filled by the walks."""
+    """Return the GET routes by endpoint. The `walks` fixture fills them in."""
     return {}
 
 
@@ -41,19 +41,19 @@ def walks(
     routes: dict[str, str],
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Mapping[str, Seen]:
-    """Everything that was found out on a walk through the portal in the class's language, by its state. Takes minutes, once."""
+    """Walk through the portal in the class's language and return the results by state. Takes minutes."""
     axe = (NPM_FOLDER / "axe-core" / "axe.min.js").read_text(encoding="utf-8") if has_npm_packages() else None
-    found: dict[str, Seen] = {}
+    results: dict[str, Seen] = {}
     known: Known = {}
     for state in STATES:
         folder: Path = tmp_path_factory.mktemp("walk")
-        with site(state, folder) as one:
+        with site(state, folder) as portal:
             routes.update(
                 {
                     rule.endpoint: rule.rule
-                    for rule in one.app.url_map.iter_rules()
+                    for rule in portal.app.url_map.iter_rules()
                     if "GET" in (rule.methods or ())
                 }
             )
-            found[state] = walk(browser, one, request.cls.language, axe, known, play_scenes)
-    return found
+            results[state] = walk(browser, portal, request.cls.language, axe, known, play_scenes)
+    return results

@@ -1,4 +1,4 @@
-"""What is looked at on a page that is open in a real Chromium: accessibility, room for text, steadiness."""
+"""Checks on a page that is open in Chromium: accessibility, text overflow and layout shifts."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -12,14 +12,14 @@ MEASURES = Path(__file__).with_name("measures.js")
 RULES = ("wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice")
 COLOUR_RULES = ("color-contrast", "link-in-text-block")
 LEAST_SHIFT = 0.0005
-"""Less is a few pixels of one line, as when a busy machine paints the foot of a page before it has all of it."""
+"""Smaller shifts are noise: a few pixels, as when a busy machine paints a partly loaded footer."""
 NARROW, ZOOMED, DESK = 320, 640, 1280
-"""Widths in CSS pixels: a small phone (and a desk at 400 %), a desk at 200 %, a desk."""
+"""Widths in CSS pixels: a small phone (or a desktop at 400 % zoom), a desktop at 200 %, a desktop."""
 
 
 @dataclass(frozen=True, order=True)
 class Violation:
-    """One rule that one element of a page breaks; *where* says page, language and colours."""
+    """A rule that an element violates. *where* gives the page, language and colour scheme."""
 
     rule: str
     selector: str
@@ -33,12 +33,12 @@ def _measures() -> str:
 
 
 def measure(page: Page, name: str) -> Any:
-    """The result of one of measures.js on the page that is open."""
+    """Run a function of measures.js on the open page and return its result."""
     page.evaluate(_measures())
     return page.evaluate(f"() => window.rensho.{name}()")
 
 
-# --- accessibility --------------------------------------------------------------------------------
+# --- Accessibility ---
 
 _RUN = """([only, thinned]) => axe.run(thinned ? {exclude: window.rensho.repeats()} : document, {runOnly: only, resultTypes: ["violations"], elementRef: false})
 .then((found) => found.violations.flatMap((one) => one.nodes.map((node) =>
@@ -53,9 +53,9 @@ def axe(
     *,
     thinned: bool = False,
 ) -> list[Violation]:
-    """What axe-core (its *source*) finds on the page as it is; of *rules* only, else of all of `RULES`.
+    """Run axe-core (*source*) on the page, with *rules* or by default all of `RULES`.
 
-    *thinned*: of rows and the like that are made alike, the first two only.
+    If *thinned* is true, only the first two of a series of similar elements, such as rows, are checked.
     """
     page.evaluate(_measures())
     if not page.evaluate("() => Boolean(window.axe)"):
@@ -68,7 +68,7 @@ def axe(
 
 
 def unfold(page: Page) -> None:
-    """Open whatever can be unfolded, so that it is looked at too."""
+    """Open every ``details`` element, so that its content is checked too."""
     page.evaluate("() => { for (const one of document.querySelectorAll('details')) one.open = true; }")
 
 
@@ -77,34 +77,34 @@ _MENUS = """() => { for (const one of document.querySelectorAll('details[open]')
 
 
 def fold_menus(page: Page) -> None:
-    """Close what lies over the page while it is open, as menus do."""
+    """Close menus and other open elements that overlay the page."""
     page.evaluate(_MENUS)
 
 
 def grouped(violations: list[Violation]) -> str:
-    """Violations as a list by rule and element, with the pages on which each stands."""
+    """Format violations by rule and element, with the pages on which each occurs."""
     groups: dict[tuple[str, str], list[Violation]] = {}
-    for one in sorted(violations):
-        groups.setdefault((one.rule, one.selector), []).append(one)
+    for violation in sorted(violations):
+        groups.setdefault((violation.rule, violation.selector), []).append(violation)
     return "\n".join(_lines(groups))
 
 
 def _lines(groups: dict[tuple[str, str], list[Violation]]) -> Iterator[str]:
     last = ""
-    for (rule, selector), ones in groups.items():
+    for (rule, selector), group in groups.items():
         if rule != last:
             yield f"\n{rule} ({sum(len(more) for (other, _), more in groups.items() if other == rule)} times)"
             last = rule
-        places = sorted({one.where for one in ones})
-        yield f"  {selector}\n      {ones[0].why}"
+        places = sorted({violation.where for violation in group})
+        yield f"  {selector}\n      {group[0].why}"
         yield f"      on {len(places)}: " + ", ".join(places[:4]) + (" …" if len(places) > 4 else "")
 
 
-# --- room for text --------------------------------------------------------------------------------
+# --- Text overflow ---
 
 
 SIZES = {"320 px": (NARROW, "100%"), "200 % zoom": (ZOOMED, "100%"), "text at 200 %": (DESK, "200%")}
-"""The width of the window, and the size of text."""
+"""Viewport width and font size, by label."""
 _CRAMPED = """(size) => {
   const style = document.documentElement.style;
   style.fontSize = size;
@@ -115,8 +115,8 @@ _CRAMPED = """(size) => {
 
 
 def cramped(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list[Violation]:
-    """What does not fit at these of `SIZES`; leaves the window at desk size."""
-    found: list[Violation] = []
+    """Return overflow violations at the given `SIZES`. Leaves the viewport at desktop size."""
+    violations: list[Violation] = []
     fold_menus(page)
     page.evaluate(_measures())
     for label in sizes:
@@ -124,15 +124,15 @@ def cramped(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list[Violat
         page.set_viewport_size({"width": width, "height": 900})
         at, (over, clipped, overlaps) = f"{where} at {label}", page.evaluate(_CRAMPED, text)
         if over is not None:
-            found.append(Violation("scrolls sideways", over.split(": ", 1)[1], at, over.split(": ")[0]))
-        found += [Violation("text is cut off", one, at) for one in clipped]
-        found += [Violation("texts overlap", one, at) for one in overlaps]
+            violations.append(Violation("scrolls sideways", over.split(": ", 1)[1], at, over.split(": ")[0]))
+        violations += [Violation("text is cut off", selector, at) for selector in clipped]
+        violations += [Violation("texts overlap", selector, at) for selector in overlaps]
     if page.viewport_size != (desk := {"width": DESK, "height": 900}):
         page.set_viewport_size(desk)
-    return found
+    return violations
 
 
-# --- the keyboard ---------------------------------------------------------------------------------
+# --- Keyboard access ---
 
 _CONTROLS = """() => {
   const left = window.renshoLeft = new Set([...document.querySelectorAll("main :is(button, input, select, textarea, summary)")]
@@ -144,11 +144,11 @@ _CONTROLS = """() => {
 }"""
 _LEFT = "() => [...window.renshoLeft].filter((one) => one.checkVisibility()).map(window.rensho.name)"
 _STOPS = 8
-"""Of one control at most: a field for day and time has several."""
+"""Maximum tab stops of one control. A date and time field has several."""
 
 
 def out_of_reach(page: Page, where: str) -> list[Violation]:
-    """The controls of the page's forms that pressing Tab does not lead to, at 320 px."""
+    """Return a violation for each form control that Tab does not reach, at 320 px."""
     page.set_viewport_size({"width": NARROW, "height": 900})
     page.evaluate(_measures())
     for _ in range(page.evaluate(_CONTROLS)):
@@ -156,18 +156,22 @@ def out_of_reach(page: Page, where: str) -> list[Violation]:
             break
         for _ in range(_STOPS):
             page.keyboard.press("Tab")
-    found = [Violation("out of the keyboard's reach", one, where) for one in page.evaluate(_LEFT)]
+    violations = [
+        Violation("out of the keyboard's reach", selector, where) for selector in page.evaluate(_LEFT)
+    ]
     page.set_viewport_size({"width": DESK, "height": 900})
-    return found
+    return violations
 
 
-# --- steadiness -----------------------------------------------------------------------------------
+# --- Layout shifts ---
 
 
 def shifts(page: Page, where: str) -> list[Violation]:
-    """Every layout shift since the page was opened that Lighthouse would not report as 0.000."""
+    """Return the layout shifts since page load that Lighthouse would not round to 0.000."""
     return [
-        Violation("layout shift", ", ".join(sorted(set(one["what"]))) or "?", where, f"{one['value']:.4f}")
-        for one in measure(page, "shifts")
-        if one["value"] >= LEAST_SHIFT
+        Violation(
+            "layout shift", ", ".join(sorted(set(shift["what"]))) or "?", where, f"{shift['value']:.4f}"
+        )
+        for shift in measure(page, "shifts")
+        if shift["value"] >= LEAST_SHIFT
     ]

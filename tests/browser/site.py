@@ -1,4 +1,4 @@
-"""A running portal with the demonstration in it, and people who are signed in to it."""
+"""A running portal with demo data, and signed-in browser contexts for its users."""
 
 import sqlite3
 from collections.abc import Iterator, Mapping
@@ -26,12 +26,12 @@ from tests.support.sessions import begin
 STATES = ("in the vote", "after the letter")
 SECRET = "s" * 40
 MEMBERS = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example", "taku@hoshizora.example")
-"""One who has signed, one who has not, and one who has not given its works either."""
+"""Users of a member that has signed off, one that has not, and one that has not submitted works either."""
 
 
 @dataclass(frozen=True)
 class Visitor:
-    """Somebody who looks at pages: nobody in particular, or a person with a seat."""
+    """A visitor of the portal: anonymous, or a user with a seat."""
 
     name: str
     person_id: str | None = None
@@ -41,7 +41,7 @@ class Visitor:
 
 @dataclass(frozen=True)
 class Site:
-    """A portal that answers at *url*. *app* knows its routes and its database; it serves nothing."""
+    """A portal running at *url*. *app* gives access to its routes and database but serves no requests."""
 
     state: str
     url: str
@@ -52,7 +52,7 @@ class Site:
     pid: int
 
     def context(self, browser: Browser, visitor: Visitor, language: str, **more: object) -> BrowserContext:
-        """A browser window in which *visitor* is signed in and reads *language*."""
+        """Return a browser context signed in as *visitor*, in *language*."""
         context = browser.new_context(
             locale=language, viewport={"width": 1280, "height": 900}, reduced_motion="reduce", **more
         )  # type: ignore[arg-type]
@@ -64,8 +64,8 @@ class Site:
         return context
 
     def cookie(self, visitor: Visitor, language: str) -> str:
-        """The value of the portal's cookie in a browser in which *visitor*, a reader of *language*, has just signed in."""
-        db.use(self.database)  # another site may have been made, and closed, meanwhile
+        """Open a session for *visitor* in *language* and return the value of its cookie."""
+        db.use(self.database)  # Another site may have been opened and closed since.
         with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
             database.execute("UPDATE person SET language = ? WHERE id = ?", (language, visitor.person_id))
         entered = begin(visitor.person_id, visitor.seat_id)
@@ -73,17 +73,17 @@ class Site:
         return str(signer.dumps({"_user_id": entered.token, "_fresh": True, "language": language}))
 
     def path(self, pattern: str) -> str:
-        """*pattern* with the id of the newest thing of its kind (``/rounds/*`` is of a round) for its star."""
+        """Replace ``*`` in *pattern* with the newest ID of its kind: a round's for ``/rounds/*``."""
         table = {"drafts": "letter"}.get(kind := pattern.split("/")[1], kind.removesuffix("s"))
         if "*" not in pattern:
             return pattern
         with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
-            (found,) = database.execute(f"SELECT max(id) FROM {table}").fetchone()
-        return pattern.replace("*", str(found))
+            (newest,) = database.execute(f"SELECT max(id) FROM {table}").fetchone()
+        return pattern.replace("*", str(newest))
 
     @contextmanager
     def broken(self, table: str) -> Iterator[None]:
-        """A database without *table*: whoever needs it meets an error that nobody foresaw."""
+        """Temporarily rename *table*, so that any request that needs it fails with an unhandled error."""
         with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
             database.execute(f"ALTER TABLE {table} RENAME TO {table}_away")
         try:
@@ -95,7 +95,7 @@ class Site:
 
 @contextmanager
 def site(state: str, folder: Path) -> Iterator[Site]:
-    """The demonstration in one of `STATES`, or an ``empty`` portal, running; its database is in use by the test."""
+    """Run the demo in one of `STATES`, or an ``empty`` portal, and make its database the current one."""
     port = free_port()
     origin = f"localhost:{port}/log"
     demonstrates = state in STATES
@@ -111,7 +111,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
     if state == "after the letter":
         with ThreadPoolExecutor(
             1
-        ) as apart:  # a browser's event loop may run in this thread; sealing needs its own
+        ) as apart:  # Sealing needs its own event loop; Playwright's may run in this thread.
             apart.submit(finish, app).result()
         _witnessed(app)
     own = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
@@ -135,8 +135,8 @@ def site(state: str, folder: Path) -> Iterator[Site]:
 
 
 def _witnessed(app: Flask) -> None:
-    with Witness(app.extensions["rensho-log-key"].vkey) as one:
-        attestation.attest(system_actor(datetime.now(UTC)), [attestation.witness(one.vkey, one.url)])
+    with Witness(app.extensions["rensho-log-key"].vkey) as witness:
+        attestation.attest(system_actor(datetime.now(UTC)), [attestation.witness(witness.vkey, witness.url)])
 
 
 _SEATS = """
@@ -146,12 +146,12 @@ WHERE seat.ended_at IS NULL ORDER BY seat.id
 
 
 def _visitors(folder: Path) -> dict[str, Visitor]:
-    """Nobody, everybody of the association, and two members."""
-    found = {"anonymous": Visitor("anonymous")}
+    """Return the visitors by name: anonymous, all staff users and the users in `MEMBERS`."""
+    visitors = {"anonymous": Visitor("anonymous")}
     with sqlite3.connect(folder / "rensho.db", timeout=10) as database:
         for seat_id, person_id, email, member_id in database.execute(_SEATS):
             if member_id is None or email in MEMBERS:
                 name = email.split("@")[0]
-                found[name] = Visitor(name, person_id, seat_id, member_id is not None)
-    assert len(found) >= 6, f"the demonstration has fewer people than were expected: {sorted(found)}"
-    return found
+                visitors[name] = Visitor(name, person_id, seat_id, member_id is not None)
+    assert len(visitors) >= 6, f"the demonstration has fewer people than were expected: {sorted(visitors)}"
+    return visitors

@@ -1,9 +1,11 @@
-"""A walk through a running portal: every page that each kind of person reaches, looked at once, with all there is to look for.
+"""Crawl a running portal in a browser as each kind of user, and run all page checks.
 
-What makes it quick enough for every run: a page is loaded once, and measured there in light and at several sizes;
-looked at are the first page of each route and those with an element that no page had (`is_worth_a_look`), with axe
-only the latter; the soak looks at each that is made otherwise. Each language is walked through by itself, so that two processes share
-the work; what is reached by doing something is played in English, and in every language in the soak.
+To keep this fast, each page is loaded once and measured in place at several sizes. Only the first page of
+each route and pages with a new element are checked (`should_check_page`), and axe runs only on the latter.
+The soak checks every distinct page structure.
+
+Each language has its own walk, so that two processes share the work. Scenes run in English only, or in every
+language in the soak.
 """
 
 import re
@@ -32,7 +34,7 @@ _SHAPE = ("class", "role", "type", "aria-current", "aria-expanded", "hidden", "d
 
 @dataclass
 class Load:
-    """What one load of a page took: bytes on the wire by address, shifts, what the console said, headers that lack."""
+    """One page load: bytes transferred by URL, external requests, console output and CSP headers."""
 
     where: str
     path: str
@@ -54,7 +56,7 @@ class Load:
 
 @dataclass
 class Seen:
-    """Everything that a walk found out."""
+    """The results of a walk."""
 
     state: str
     violations: list[Violation] = field(default_factory=list)
@@ -67,14 +69,14 @@ class Seen:
     tabbed: "Known" = field(default_factory=dict)
     fetched: int = 0
     views: Alike = field(default_factory=Alike)
-    """Orders and filters that somebody has asked for: but for the soak, each is left to who meets it first."""
+    """Sort orders and filters already requested. Outside the soak, only one visitor requests each."""
 
 
-# --- pages that are alike -------------------------------------------------------------------------
+# --- Page structure ---
 
 
 class _Shape(HTMLParser):
-    """The set of (element, element within), each with what makes it look or act as it does."""
+    """A parser that collects (parent, child) element pairs, with their style and behaviour attributes."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -83,10 +85,10 @@ class _Shape(HTMLParser):
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         given = dict(attrs)
-        one = " ".join([tag, *(f"{key}={given[key]}" for key in _SHAPE if key in given)])
-        self.pairs.add((self.around[-1], one))
+        element = " ".join([tag, *(f"{key}={given[key]}" for key in _SHAPE if key in given)])
+        self.pairs.add((self.around[-1], element))
         if tag not in _VOID:
-            self.around.append(one)
+            self.around.append(element)
 
     def handle_endtag(self, tag: str) -> None:
         for depth in range(len(self.around) - 1, 1, -1):
@@ -96,9 +98,9 @@ class _Shape(HTMLParser):
 
 
 def build(html: str) -> frozenset[tuple[str, str]]:
-    """What the middle of a page is made of, whatever it says: two pages of one route with the same are alike.
+    """Return the structure of a page's main content, ignoring its text.
 
-    The frame around it is the same on every page of a person.
+    The surrounding layout is left out, because it is the same on all of a user's pages.
     """
     shape = _Shape()
     shape.feed(html.partition("<main")[2].partition("</main>")[0] or html)
@@ -107,22 +109,22 @@ def build(html: str) -> frozenset[tuple[str, str]]:
 
 Pairs = frozenset[tuple[str, str]]
 Known = dict[Hashable, set[tuple[str, str]]]
-"""What pages were made of that were looked at: by route, in the soak by page."""
+"""The structure of the pages checked so far: by route, or by page in the soak."""
 
 
 Found = dict[str, Mapping[str, tuple[str, Pairs]]]
-"""By visitor, the pages that they reach: the route of each, and what it is made of."""
+"""By visitor, the reachable paths, each with its endpoint and structure."""
 
 
 def has_scenes(language: str) -> bool:
-    """Whether the walk in this language does things too."""
+    """Return True if the walk in this language also runs the scenes."""
     return SOAK or language == "en"
 
 
 def shows_more(known: Known, endpoint: str, made_of: Pairs) -> bool:
-    """Whether a page has an element, or one in a place, that no page of its route had; *known* learns it.
+    """Return True if a page has an element pair that is new for its route, and record it in *known*.
 
-    In the soak a page that has other elements together than any before counts too.
+    In the soak, a new combination of known pairs also counts.
     """
     place = (endpoint, made_of) if SOAK else endpoint
     is_new = place not in known or not made_of <= known[place]
@@ -131,7 +133,10 @@ def shows_more(known: Known, endpoint: str, made_of: Pairs) -> bool:
 
 
 def is_worth_a_look(known: Known, endpoint: str, made_of: Pairs) -> bool:
-    """Whether a page is the first of its route, or shows more than all pages before; in the soak, than those of its route."""
+    """Return True if a page is the first of its route or has an element pair not seen on any page.
+
+    In the soak, it is compared only with the pages of its own route.
+    """
     if SOAK:
         return shows_more(known, endpoint, made_of)
     is_first = endpoint not in known
@@ -140,7 +145,7 @@ def is_worth_a_look(known: Known, endpoint: str, made_of: Pairs) -> bool:
 
 
 def endpoint_of(app: Flask, path: str, method: str = "GET") -> str:
-    """The route that answers at *path*; empty if none does."""
+    """Return the endpoint that handles *path*, or an empty string."""
     try:
         endpoint, _ = app.url_map.bind("localhost").match(urlsplit(path).path, method=method)
     except HTTPException:
@@ -149,29 +154,29 @@ def endpoint_of(app: Flask, path: str, method: str = "GET") -> str:
 
 
 def of_campaigns(site: Site) -> list[str]:
-    """The pages of a campaign, whether a link leads there at the moment or not."""
+    """Return the paths of every campaign's pages, whether or not they are currently linked."""
     with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
         ids = [row[0] for row in database.execute("SELECT id FROM campaign")]
     rules = [rule for rule in site.app.url_map.iter_rules() if rule.arguments == {"campaign_id"}]
     return [
-        rule.rule.replace("<campaign_id>", one)
-        for one in ids
+        rule.rule.replace("<campaign_id>", campaign_id)
+        for campaign_id in ids
         for rule in rules
         if "GET" in (rule.methods or ())
     ]
 
 
 def local(url: str, base: str, href: str) -> str:
-    """*href* on the page at path *base*, as a path of the portal at *url*; empty if it leads elsewhere."""
+    """Resolve *href* against *base* to a path in the portal at *url*, or an empty string if external."""
     whole = urljoin(url + base, urldefrag(href).url)
     return whole.removeprefix(url) if whole.startswith(url + "/") else ""
 
 
-# --- listening to one load ------------------------------------------------------------------------
+# --- Network and console recording ---
 
 
 class Listener:
-    """What goes over the wire and into the console while a page is open."""
+    """A recorder of a page's network traffic and console output."""
 
     def __init__(self, page: Page, home: str) -> None:
         self.page, self.home = page, home
@@ -187,11 +192,11 @@ class Listener:
         page.on("response", self._response)
 
     def start(self, where: str, path: str) -> None:
-        """Forget what was; from here on it is the load of *path*."""
+        """Start recording a new load of *path*."""
         self.load = Load(where, path)
 
     def _console(self, kind: str, text: str) -> None:
-        if "the server responded with a status of" not in text:  # every refusal is said there too
+        if "the server responded with a status of" not in text:  # Chromium logs every HTTP error.
             self.load.console.append(f"{kind}: {text}")
 
     def _request(self, request: Request) -> None:
@@ -214,12 +219,12 @@ class Listener:
 _DIALOGS = "() => [...document.querySelectorAll('dialog')].map((one) => one.outerHTML)"
 
 
-# --- the walk -------------------------------------------------------------------------------------
+# --- Walk ---
 
 
 @dataclass
 class Walker:
-    """Looks at what is open in *page*, for *seen*."""
+    """A checker for the page that is open in *page*. Results are added to *seen*."""
 
     site: Site
     seen: Seen
@@ -233,7 +238,7 @@ class Walker:
         return f"{path} ({self.visitor.name}, {self.language}, {self.site.state})"
 
     def opens(self, path: str) -> None:
-        """Load a page as at a first visit, and look at it."""
+        """Load a page as on a first visit, and check it."""
         where = self.where(path)
         self.listener.start(where, path)
         response = self.page.goto(self.site.url + path, wait_until="load")
@@ -242,14 +247,14 @@ class Walker:
         self.looks(path)
 
     def looks(self, path: str) -> None:
-        """Everything about the page that is open, however it came to be."""
+        """Run all checks on the open page."""
         where = self.where(path)
         seen, page = self.seen, self.page
         spoken = page.locator("html").get_attribute("lang")
         assert spoken == self.language, f"{where}: the page is in {spoken}"
         seen.violations += pages.shifts(page, where)
         seen.loads.append(self.listener.load)
-        self.listener.start("", "")  # whatever is loaded from here on belongs to another page
+        self.listener.start("", "")  # Later requests belong to another page.
         seen.pages.add((path, self.language))
         if endpoint := endpoint_of(self.site.app, page.url.removeprefix(self.site.url), "GET"):
             seen.endpoints.add(endpoint)
@@ -266,7 +271,7 @@ class Walker:
             seen.violations += pages.out_of_reach(page, where)
 
     def _shows_new(self) -> bool:
-        """Whether the page has an element, with what is around it, that was not seen yet; in the soak always."""
+        """Return True if the page has an element pair that axe has not checked, and always in the soak."""
         made_of = build(self.page.content())
         if made_of <= self.seen.coloured and not SOAK:
             return False
@@ -275,16 +280,16 @@ class Walker:
 
     def _light_and_dark(self, where: str) -> list[Violation]:
         assert self.axe is not None
-        found = pages.axe(self.page, self.axe, f"{where} light", thinned=not SOAK)
+        violations = pages.axe(self.page, self.axe, f"{where} light", thinned=not SOAK)
         self.page.emulate_media(color_scheme="dark")
-        found += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, thinned=not SOAK)
+        violations += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, thinned=not SOAK)
         self.page.emulate_media(color_scheme="light")
-        return found
+        return violations
 
     def _dialogs(self, where: str) -> Iterator[Violation]:
         assert self.axe is not None
         for number, text in enumerate(self.page.evaluate(_DIALOGS)):
-            if text in self.seen.dialogs:  # the frame's is the same on many pages
+            if text in self.seen.dialogs:  # The layout's dialog repeats on many pages.
                 continue
             self.seen.dialogs.add(text)
             self.page.evaluate("(n) => document.querySelectorAll('dialog')[n].showModal()", number)
@@ -292,13 +297,14 @@ class Walker:
             self.page.evaluate("(n) => document.querySelectorAll('dialog')[n].close()", number)
 
     def finds(self) -> dict[str, tuple[str, Pairs]]:
-        """All pages that this visitor can reach by links, each path with its route and what it is made of; those
-        alike are left out. Fetches each once.
+        """Crawl the links this visitor can follow, and return each path's endpoint and structure.
+
+        Each page is fetched once, and pages with the same endpoint and structure are left out.
         """
-        alike = Alike(ALIKE if SOAK or self.language == "en" else 2)  # the ways are the same in each language
+        alike = Alike(ALIKE if SOAK or self.language == "en" else 2)  # Links are the same in every language.
         starts = ["/", *parameterless(self.site.app), *of_campaigns(self.site)]
         waiting = deque(starts)
-        found: dict[str, tuple[str, Pairs]] = {}
+        reachable: dict[str, tuple[str, Pairs]] = {}
         while waiting:
             path = waiting.popleft()
             if not alike.takes(path) or ("?" in path and not SOAK and not self.seen.views.takes(path)):
@@ -314,21 +320,21 @@ class Walker:
                 continue
             html = response.text()
             key = (endpoint_of(self.site.app, path), build(html))
-            if response.status == 200 and key not in found.values():
-                found[path] = key
+            if response.status == 200 and key not in reachable.values():
+                reachable[path] = key
             waiting.extend(
                 target
                 for href in re.findall(r'<a [^>]*?href="([^"]*)"', html)
                 if (target := local(self.site.url, path, href.replace("&amp;", "&")))
             )
-        return found
+        return reachable
 
 
 @contextmanager
 def walker(
     browser: Browser, site: Site, seen: Seen, visitor: Visitor, language: str, axe: str | None
 ) -> Iterator[Walker]:
-    """A browser in which nothing is kept between two loads, so that each is a first visit."""
+    """Yield a `Walker` whose browser cache is disabled, so that every load is a first visit."""
     context = site.context(browser, visitor, language)
     try:
         page = context.new_page()
@@ -347,19 +353,19 @@ def walk(
     known: Known,
     scenes: Callable[[Browser, Site, str, Seen, str | None, Found], None],
 ) -> Seen:
-    """Everybody's pages in this language; then the *scenes*, which are reached by doing something.
+    """Check every visitor's pages in *language*, then run the *scenes*.
 
-    *known* is what was looked at before, perhaps on another walk; it grows.
+    *known* records what has been checked, possibly by earlier walks, and is updated.
     """
     seen = Seen(site.state, coloured=known.setdefault("with axe", set()))
     reached: Found = {}
     for visitor in site.visitors.values():
-        with walker(browser, site, seen, visitor, language, axe) as one:
-            found = one.finds()
-            for path, (endpoint, made_of) in found.items():
+        with walker(browser, site, seen, visitor, language, axe) as visitor_walker:
+            reachable = visitor_walker.finds()
+            for path, (endpoint, made_of) in reachable.items():
                 if is_worth_a_look(known, endpoint, made_of) or path == "/":
-                    one.opens(path)
-        reached[visitor.name] = found
+                    visitor_walker.opens(path)
+        reached[visitor.name] = reachable
     if has_scenes(language):
         scenes(browser, site, language, seen, axe, reached)
     return seen

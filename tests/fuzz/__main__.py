@@ -1,11 +1,13 @@
-"""``python -m tests.fuzz``: odd requests over all routes and forms, what was wrong with the answers, and figures.
+"""``python -m tests.fuzz``: fuzz all routes and forms, and print the findings and statistics.
 
---requests N    how many (100,000)          --seed N      another seed, other requests (1)
---from N        begin with this number      --seconds N   stop after so long
---only REGEX    only endpoints in which it is found (works.upload); other requests than without it
---again S:N     ask one again, and print all of it and of its answer
---world FOLDER  keep the world there, which takes a minute to make, and use it again
---database URL  on this empty PostgreSQL database, as a superuser, and not on SQLite
+- ``--requests N``: number of requests (default 100,000)
+- ``--seed N``: random seed (default 1)
+- ``--from N``: number of the first request
+- ``--seconds N``: time limit
+- ``--only REGEX``: only matching endpoints, such as works.upload; this changes the generated requests
+- ``--again S:N``: replay request N of seed S, and print it and its response
+- ``--world FOLDER``: save the fixture data, which takes a minute to build, and reuse it
+- ``--database URL``: use this empty PostgreSQL database, as a superuser, instead of SQLite
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from tests.fuzz.runner import Seen, ask, listening, run, told
 
 
 def main(words: list[str] | None = None) -> int:
-    """Ask, and print; the exit code is 1 where anything was found."""
+    """Run the fuzzer and print the results. Return 1 if there are findings."""
     parser = argparse.ArgumentParser(
         prog="python -m tests.fuzz", description=__doc__, formatter_class=argparse.RawTextHelpFormatter
     )
@@ -36,33 +38,41 @@ def main(words: list[str] | None = None) -> int:
     where = parser.add_mutually_exclusive_group()
     where.add_argument("--world", type=Path)
     where.add_argument("--database", default="")
-    given = vars(parser.parse_args(words))
+    options = vars(parser.parse_args(words))
     load_models()
     with (
         tempfile.TemporaryDirectory() as folder,
-        kept_world(given["world"]) if given["world"] else world(Path(folder), given["database"]) as made,
+        kept_world(options["world"])
+        if options["world"]
+        else world(Path(folder), options["database"]) as test_world,
     ):
         gc.collect()
-        gc.freeze()  # the portal itself is not looked through for garbage again and again
-        if given["again"]:
-            return _again(Ground(made, given["only"]), given["again"])
-        numbers = range(given["from"], given["from"] + given["requests"])
+        gc.freeze()  # Exclude the application from garbage collection.
+        if options["again"]:
+            return _again(Ground(test_world, options["only"]), options["again"])
+        numbers = range(options["from"], options["from"] + options["requests"])
         seen = Seen()
         with suppress(KeyboardInterrupt):
-            for seen in run(made, given["seed"], numbers, seconds=given["seconds"], only=given["only"]):
+            for seen in run(
+                test_world, options["seed"], numbers, seconds=options["seconds"], only=options["only"]
+            ):
                 _tell(seen)
     told(seen)
     return int(bool(seen.findings))
 
 
 def _tell(seen: Seen) -> None:
-    """On the way: how many there were, and the first finding of each kind."""
+    """Print the progress, and the first finding of each kind."""
     if seen.requests % 200 == 0:
         print(f"{seen.requests:,} requests, {len(seen.findings)} findings", file=sys.stderr, flush=True)
-    for kind, one in seen.kinds().items():
+    for kind, findings in seen.kinds().items():
         if kind not in _TOLD:
             _TOLD.add(kind)
-            print(f"{one[0].kind}: {one[0].where}: {one[0].said[:400]}", file=sys.stderr, flush=True)
+            print(
+                f"{findings[0].kind}: {findings[0].where}: {findings[0].said[:400]}",
+                file=sys.stderr,
+                flush=True,
+            )
 
 
 _TOLD: set[tuple[str, str]] = set()
@@ -73,11 +83,11 @@ def _again(ground: Ground, number: str) -> int:
     seen = Seen()
     ground.made.app.testing = False
     with listening() as errors:
-        one, answer = ask(ground, int(seed), int(count), errors, seen)
-    print(one, f"\n{one.asked.method} {one.asked.target}")
-    for name, value in one.asked.headers:
+        case, answer = ask(ground, int(seed), int(count), errors, seen)
+    print(case, f"\n{case.asked.method} {case.asked.target}")
+    for name, value in case.asked.headers:
         print(f"{name}: {value}")
-    print(f"\n{one.asked.body[:4_000]!r}\n\n→ {answer.status} in {answer.seconds:.3f} s")
+    print(f"\n{case.asked.body[:4_000]!r}\n\n→ {answer.status} in {answer.seconds:.3f} s")
     for name, value in answer.headers:
         print(f"{name}: {value}")
     print("\n" + answer.body[:4_000].decode("utf-8", "replace"), answer.error)

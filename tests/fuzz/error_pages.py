@@ -1,4 +1,4 @@
-"""A database that is put back, whole, to what it was at one moment: SQLite from a copy, PostgreSQL table by table."""
+"""Restore a database between fuzz requests: SQLite from a copy, PostgreSQL table by table."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from portal import db
 
 
 class Kept(ABC):
-    """A connection of its own to the database at *url*; `keep` marks the moment."""
+    """A restore point, with its own connection to the database at *url*. `keep` records the state."""
 
     def __init__(self, url: str) -> None:
         self._engine = sa.create_engine(url, poolclass=sa.NullPool, isolation_level="AUTOCOMMIT")
@@ -21,30 +21,30 @@ class Kept(ABC):
         self._line: Any = self._connection.connection.driver_connection
 
     def rows(self, statement: str) -> list[tuple[Any, ...]]:
-        """Carry it out; the rows that it gives, if any."""
+        """Execute a statement and return its rows, if any."""
         cursor = self._line.execute(statement)
         return cursor.fetchall() if cursor.description else []
 
     @abstractmethod
     def keep(self) -> None:
-        """As it is now, so it is after each `put_back`."""
+        """Record the current state, which `put_back` restores."""
 
     @abstractmethod
     def was_changed(self) -> bool:
-        """Whether anything was written since `keep` or `put_back`."""
+        """Return True if anything was written since `keep` or `put_back`."""
 
     @abstractmethod
     def put_back(self) -> None:
-        """Make it what it was at `keep`."""
+        """Restore the state recorded by `keep`."""
 
     def leave(self) -> None:
-        """Hang up."""
+        """Close the connection."""
         self._connection.close()
         self._engine.dispose()
 
 
 def kept(database: db.Database) -> Kept:
-    """For either kind. PostgreSQL's must be nobody else's, and its user a superuser."""
+    """Return a restore point for *database*. PostgreSQL needs exclusive use and a superuser."""
     return _Sqlite(database.url) if database.is_sqlite else _Postgres(database.url)
 
 
@@ -67,7 +67,7 @@ class _Sqlite(Kept):
         self._version = self.rows("PRAGMA data_version")
 
     def leave(self) -> None:
-        """The file is as it was found, and serves another run."""
+        """Restore the original file, so that another run can use it."""
         self._found.backup(self._line)
         self._found.close()
         self._copy.close()
@@ -75,14 +75,14 @@ class _Sqlite(Kept):
 
 
 def _limits_of_postgresql() -> Iterator[str]:
-    """Triggers that refuse a text or a number too large for its column. SQLite would keep it, and hide an error."""
+    """Yield SQLite triggers that enforce PostgreSQL's column limits, so that overflows are detected."""
     for table in db.Base.metadata.sorted_tables:
         beyond = ["0"]
-        for one in table.columns:
-            if most := getattr(one.type, "length", None):
-                beyond.append(f'length(NEW."{one.name}") > {most}')
-            elif bits := {sa.SmallInteger: 15, sa.Integer: 31}.get(type(one.type)):
-                beyond.append(f'abs(NEW."{one.name}") >= {1 << bits}')
+        for column in table.columns:
+            if most := getattr(column.type, "length", None):
+                beyond.append(f'length(NEW."{column.name}") > {most}')
+            elif bits := {sa.SmallInteger: 15, sa.Integer: 31}.get(type(column.type)):
+                beyond.append(f'abs(NEW."{column.name}") >= {1 << bits}')
         for change in ("INSERT", "UPDATE"):
             yield (
                 f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
@@ -97,11 +97,11 @@ CREATE FUNCTION kept.note() RETURNS trigger LANGUAGE plpgsql
 AS 'BEGIN INSERT INTO kept.written VALUES (TG_TABLE_NAME); RETURN NULL; END';
 SET session_replication_role = replica
 """
-"""Its last line: for this connection no trigger fires, neither these nor those of keys and of rows that stay."""
+"""The last statement disables all triggers on this connection, including foreign keys and immutability."""
 
 
 class _Postgres(Kept):
-    """To copy a database takes longer than ten requests, and ends every connection to it."""
+    """Restores only the changed tables: a full copy is slower than ten requests and ends all connections."""
 
     def keep(self) -> None:
         self.rows(_NOTING)

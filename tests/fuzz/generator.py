@@ -1,6 +1,6 @@
-"""From a good request to an odd one. Pure: the same `Known` and `Random` give the same request.
+"""Mutate a valid request into a fuzzed one. The same hints and random seed give the same request.
 
-A request is kept as what goes over the line, so that it can be sent again, by this program or by any other.
+Requests are stored in their wire format, so that any program can replay them.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ Fields = list[tuple[str, "str | Upload"]]
 
 @dataclass(frozen=True)
 class Asked:
-    """A request as it is sent: *target* is path and query in ASCII, as in the first line of HTTP/1.1."""
+    """A request as sent. *target* is the ASCII path and query, as in the HTTP/1.1 request line."""
 
     method: str
     target: str
@@ -39,10 +39,10 @@ class Asked:
 
 @dataclass(frozen=True)
 class Known:
-    """What whoever writes odd requests knows of the portal.
+    """What the generator knows about the portal.
 
-    *names* are those of fields and of parts of a query, *ids* is what there is, by the name of its kind and then
-    by whose it is; *cookie* is that of the person who asks, *others* those of everybody else.
+    *names* are form fields and *queries* are query parameters. *ids* holds existing IDs by kind. *cookie* is
+    the requesting user's session cookie, and *others* are those of all other users.
     """
 
     names: Sequence[str]
@@ -54,7 +54,7 @@ class Known:
 
 @dataclass
 class Draft:
-    """A request while it is written."""
+    """A request that is being mutated."""
 
     method: str
     path: str
@@ -64,25 +64,25 @@ class Draft:
     cookie: str = ""
     body: str = "form"
     said: list[str] = field(default_factory=list)
-    """What was changed, in words."""
+    """Descriptions of the mutations applied."""
     keeps_who: bool = True
-    """Whether it is still asked by the same person, by the same method, for the same thing."""
+    """True while the user, method and target are unchanged."""
 
 
 Change = Callable[[Draft, Known, Random], None]
 
 
 def octets(text: str) -> bytes:
-    """UTF-8, in which a lone surrogate becomes the three bytes that are forbidden there."""
+    """Encode as UTF-8, turning a lone surrogate into its three invalid bytes."""
     return text.encode("utf-8", "surrogatepass")
 
 
 def quoted(text: str, safe: str = "") -> str:
-    """A part of an address, with every byte that has to be written as ``%XX``."""
+    """Percent-encode a URL component."""
     return quote_from_bytes(octets(text), safe=safe)
 
 
-# --- fields of forms ------------------------------------------------------------------------------
+# --- Form field mutations ---
 
 
 def _value(draft: Draft, known: Known, draw: Random, given: str = "") -> str:
@@ -135,14 +135,14 @@ def _doubled(draft: Draft, known: Known, draw: Random) -> None:
 
 
 def _more(draft: Draft, known: Known, draw: Random) -> None:
-    """A field that the page has and the good request leaves out, or one of another page, or of none."""
+    """Add a field: an omitted one, one from another page, or a random name."""
     name = draw.choice(known.names) if known.names and draw.random() < 0.9 else values.text(draw)[:2_000]
     draft.fields.append((name, _value(draft, known, draw)))
     draft.said.append(f"more {name[:40]!r}")
 
 
 def _many(draft: Draft, _known: Known, draw: Random) -> None:
-    """More fields than anybody counts, up to the limit of their number and over it."""
+    """Add many fields, in numbers around the limit."""
     name = draw.choice(draft.fields)[0] if draft.fields and draw.random() < 0.5 else "a"
     number = draw.choice((50, 990, 1_999, 2_001, 5_000))
     numbered = draw.random() < 0.5
@@ -151,7 +151,7 @@ def _many(draft: Draft, _known: Known, draw: Random) -> None:
 
 
 def _deep(draft: Draft, _known: Known, draw: Random) -> None:
-    """The name of a field that is a path (``rule.1.kind``) goes on and on, or to numbers beyond all."""
+    """Mutate a nested field name such as ``rule.1.kind`` with extreme depth or indices."""
     if not draft.fields:
         return
     at = draw.randrange(len(draft.fields))
@@ -172,7 +172,7 @@ def _text_for_file(draft: Draft, known: Known, draw: Random) -> None:
         draft.said.append(f"{name} of another kind")
 
 
-# --- everything around them -----------------------------------------------------------------------
+# --- Request mutations ---
 
 
 def _query(draft: Draft, known: Known, draw: Random) -> None:
@@ -239,7 +239,7 @@ HEADERS: Final[Mapping[str, Sequence[str]]] = {
     "Upgrade": ("websocket",),
     "Sec-Fetch-Site": ("cross-site",),
 }  # fmt: skip
-"""Headers with values that servers let through, as Latin-1."""
+"""Header values that servers pass through, as Latin-1."""
 
 
 def _header(draft: Draft, _known: Known, draw: Random) -> None:
@@ -249,14 +249,14 @@ def _header(draft: Draft, _known: Known, draw: Random) -> None:
 
 
 def _cookie(draft: Draft, known: Known, draw: Random) -> None:
-    """The cookie cut, with another's signature, made up, doubled, or with other cookies around it."""
+    """Replace the session cookie with a truncated, re-signed, mutated or invented one."""
     mine, other = draft.cookie, draw.choice(known.others) if known.others else ""
     signature = other.rpartition(".")[2]
-    made = (
+    variants = (
         mine[: int(draw.random() * len(mine))], f"{mine.rpartition('.')[0]}.{signature}", values.changed(mine, draw)[:4_000],
         ".eJw.x.y", "", "a" * 4_000, "{}", '"' + mine + '"',
     )  # fmt: skip
-    draft.cookie = draw.choice(made)
+    draft.cookie = draw.choice(variants)
     if draft.cookie == other:
         draft.cookie = ""
     draft.keeps_who = False
@@ -291,7 +291,7 @@ RARE: Final[Sequence[Change]] = (_many, _body)
 
 
 def change(draft: Draft, known: Known, draw: Random) -> None:
-    """One to four changes: of the form mostly where there is one, of what is around it else."""
+    """Apply one to four mutations, mostly to the form if there is one."""
     for _ in range(draw.choice((1, 1, 1, 2, 2, 3, 4))):
         kind = draw.random()
         if draft.method == "POST" and kind < 0.75:
@@ -302,15 +302,15 @@ def change(draft: Draft, known: Known, draw: Random) -> None:
             draw.choice(OF_ANY if draft.method == "POST" else (*OF_ANY, _query, _query))(draft, known, draw)
 
 
-# --- over the line --------------------------------------------------------------------------------
+# --- Wire format ---
 
 
 LONGEST_TARGET: Final = 8_190
-"""The longest request line that gunicorn can be told to take; as it comes, it takes half as much."""
+"""The longest request line that gunicorn can be configured to accept. Its default is half of this."""
 
 
 def sent(draft: Draft, draw: Random) -> Asked:
-    """The draft as bytes."""
+    """Serialise a draft."""
     kind, body = _written(draft, draw)
     query = "&".join(f"{quoted(name)}={quoted(value)}" for name, value in draft.query)
     target = quoted(draft.path, safe="/:@!$&'()*+,;=~") + (f"?{query}" if query else "")
@@ -324,7 +324,7 @@ def sent(draft: Draft, draw: Random) -> Asked:
 
 
 def _written(draft: Draft, draw: Random) -> tuple[str, bytes]:
-    """The content type and the bytes of the body."""
+    """Return the content type and the body."""
     if draft.method in {"GET", "HEAD", "OPTIONS"} and draft.body == "form":
         return "", b""
     has_files = any(isinstance(value, Upload) for _, value in draft.fields)
@@ -363,13 +363,13 @@ BOUNDARY: Final = "fuzz-7f1c"
 
 
 def encoded(fields: Fields) -> bytes:
-    """The fields as ``application/x-www-form-urlencoded`` (URL standard §5.2); of a file, its name."""
+    """Encode as ``application/x-www-form-urlencoded`` (URL Standard §5.2). A file gives its name."""
     texts = ((name, value if isinstance(value, str) else value.name) for name, value in fields)
     return "&".join(f"{quoted(name)}={quoted(value)}" for name, value in texts).encode()
 
 
 def multipart(fields: Fields) -> bytes:
-    """The fields as ``multipart/form-data`` (RFC 7578); names written as browsers do (HTML §4.10.21.8)."""
+    """Encode as ``multipart/form-data`` (RFC 7578), escaping names as browsers do (HTML §4.10.21.8)."""
     parts = []
     for name, value in fields:
         head = f'Content-Disposition: form-data; name="{_in_quotes(name)}"'
@@ -381,7 +381,7 @@ def multipart(fields: Fields) -> bytes:
 
 
 def _file_name_sent(name: str) -> str:
-    """As browsers do; a name with control characters by RFC 8187, which lets them through."""
+    """Format a file name as browsers do, or by RFC 8187 to preserve control characters."""
     return (
         f"filename*=UTF-8''{quoted(name)}"
         if min(name, default="a") < " "

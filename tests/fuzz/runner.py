@@ -1,4 +1,4 @@
-"""Asking: one odd request after the other, each from its seed and number alone, and what is wrong with the answers."""
+"""Send fuzzed requests, each determined by its seed and number, and check the responses."""
 
 from __future__ import annotations
 
@@ -26,28 +26,28 @@ from tests.fuzz.fixtures import AWAY, REFUSED, Ground
 from tests.fuzz.generator import Asked, Draft, change, sent
 
 SLOW: Final = 2.0
-"""Seconds that no request may take, by the clock: it may wait for a lock, or for a process of its own."""
+"""Maximum wall time of a request in seconds, including waits for locks and subprocesses."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What came back: status, headers, body, and the seconds that it took."""
+    """A response, with the seconds it took."""
 
     status: int
     headers: tuple[tuple[str, str], ...]
     body: bytes
     seconds: float
     error: str = ""
-    """The traceback of an error that nobody expected."""
+    """The traceback of an unhandled exception."""
 
     def header(self, name: str) -> str:
-        """A header of it, or nothing."""
+        """Return a header's value, or an empty string."""
         return next((value for key, value in self.headers if key.lower() == name), "")
 
 
 @dataclass(frozen=True)
 class Finding:
-    """Something wrong: *kind* and *where* are the same for findings that are alike."""
+    """A problem found by the fuzzer. Findings with the same *kind* and *where* are duplicates."""
 
     kind: str
     where: str
@@ -58,7 +58,7 @@ class Finding:
 
 @dataclass
 class Seen:
-    """What a run has met."""
+    """The results of a fuzzing run."""
 
     requests: int = 0
     statuses: Counter[int] = field(default_factory=Counter)
@@ -67,54 +67,53 @@ class Seen:
     slowest: list[tuple[float, str]] = field(default_factory=list)
     seconds: float = 0.0
     asked_again: list[str] = field(default_factory=list)
-    """Requests that were slow at first, with the seconds of both attempts."""
+    """Requests that were retried because they were slow, with the duration of both attempts."""
 
     def note(self, answer: Answer, said: str) -> None:
-        """Count an answer."""
+        """Record a response."""
         self.requests += 1
         self.statuses[answer.status] += 1
         self.seconds += answer.seconds
         self.slowest = sorted([*self.slowest, (answer.seconds, said)], reverse=True)[:12]
 
     def kinds(self) -> Mapping[tuple[str, str], Sequence[Finding]]:
-        """The findings, those that are alike together."""
+        """Return the findings, with duplicates grouped."""
         alike: defaultdict[tuple[str, str], list[Finding]] = defaultdict(list)
-        for one in self.findings:
-            alike[one.kind, one.where].append(one)
+        for finding in self.findings:
+            alike[finding.kind, finding.where].append(finding)
         return alike
 
 
 class Errors(logging.Handler):
-    """Keeps the tracebacks of errors that nobody expected, which the portal tells its log only."""
+    """A log handler that collects the tracebacks of unhandled exceptions, which the portal only logs."""
 
     def __init__(self) -> None:
         super().__init__(logging.ERROR)
         self.texts: list[str] = []
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Keep one."""
         if record.exc_info and record.exc_info[1] is not None:
             self.texts.append("".join(traceback.format_exception(record.exc_info[1])))
 
 
 @contextmanager
 def listening() -> Iterator[Errors]:
-    """Errors are kept, and nothing of the log is written meanwhile."""
+    """Capture logged errors and suppress all log output."""
     errors, root = Errors(), logging.getLogger()
     quiet = [logging.getLogger(), logging.getLogger("portal"), logging.getLogger("portal.web.responses")]
-    before = [(one, list(one.handlers), one.propagate) for one in quiet]
-    for one in quiet:
-        one.handlers, one.propagate = [], True
+    before = [(logger, list(logger.handlers), logger.propagate) for logger in quiet]
+    for logger in quiet:
+        logger.handlers, logger.propagate = [], True
     root.addHandler(errors)
     try:
         yield errors
     finally:
-        for one, handlers, propagate in before:
-            one.handlers, one.propagate = handlers, propagate
+        for logger, handlers, propagate in before:
+            logger.handlers, logger.propagate = handlers, propagate
 
 
 def send(ground: Ground, asked: Asked, number: int, errors: Errors) -> Answer:
-    """Send it as a server would hand it to the portal (PEP 3333), each from another network of this machine."""
+    """Call the WSGI application directly (PEP 3333), from a different loopback subnet each time."""
     path, _, query = asked.target.partition("?")
     environ: dict[str, Any] = {
         "REQUEST_METHOD": asked.method, "SCRIPT_NAME": "", "PATH_INFO": unquote_to_bytes(path).decode("latin-1"),
@@ -131,7 +130,7 @@ def send(ground: Ground, asked: Asked, number: int, errors: Errors) -> Answer:
     begun = time.monotonic()
     try:
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # pytest makes errors of them; a server does not
+            warnings.simplefilter("ignore")  # Pytest turns warnings into errors; a server does not.
             chunks, status, headers = run_wsgi_app(ground.made.app, environ, buffered=True)
             body = b"".join(chunks)
     except Exception:
@@ -143,12 +142,12 @@ def send(ground: Ground, asked: Asked, number: int, errors: Errors) -> Answer:
     return Answer(int(status[:3]), tuple(headers), body, seconds, errors.texts[0] if errors.texts else "")
 
 
-# --- one request ----------------------------------------------------------------------------------
+# --- Single request ---
 
 
 @dataclass(frozen=True)
 class Question:
-    """An odd request with what the table says of it."""
+    """A fuzzed request with its position in the access matrix."""
 
     number: str
     persona: str
@@ -157,10 +156,10 @@ class Question:
     draft: Draft
     asked: Asked
     before: Question | None = None
-    """The form whose effect this request looks at."""
+    """The form submission whose effect this request checks."""
 
     def names(self, word: str) -> bool:
-        """Whether the request holds it, or the form before did: an answer may repeat that."""
+        """Return True if this request or the preceding form contains *word*, which may then be echoed."""
         parts = (self.asked.target.encode(), self.asked.body)
         is_here = any(word.encode() in unquote_to_bytes(part) for part in parts)
         return is_here or (self.before is not None and self.before.names(word))
@@ -170,7 +169,7 @@ class Question:
 
 
 def question(ground: Ground, seed: int, number: int) -> Question:
-    """The request of this *number*: who asks for what, and what is odd about it."""
+    """Generate the request with this *seed* and *number*: its persona, route and mutations."""
     draw = Random(f"{seed}:{number}")
     rule, method = draw.choice(_heavier(ground))
     line = ground.table[rule.endpoint, method]
@@ -188,12 +187,12 @@ def question(ground: Ground, seed: int, number: int) -> Question:
 
 
 def _heavier(ground: Ground) -> list[tuple[walk.Rule, str]]:
-    """The routes, those of forms several times."""
-    return [one for one in ground.asked for _ in range(3 if one[1] == "POST" else 1)]
+    """Return the routes, with POST routes repeated to weight them."""
+    return [route for route in ground.asked for _ in range(3 if route[1] == "POST" else 1)]
 
 
 def _as_a_program(ground: Ground, draft: Draft, draw: Random) -> None:
-    """With a token, or with one that was; and to `verify` a digest."""
+    """Turn a draft into an API request: usually with a valid or invalid token, and a digest to verify."""
     draft.cookie = ""
     if draw.random() < 0.7:
         draft.headers["Authorization"] = f"Bearer {draw.choice(ground.tokens)}"
@@ -203,7 +202,7 @@ def _as_a_program(ground: Ground, draft: Draft, draw: Random) -> None:
 
 
 def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, str, str]]:
-    """What is wrong with an answer: kind, where, more."""
+    """Yield ``(kind, where, details)`` for each problem in a response."""
     if answer.error:
         yield "server error", _place(answer.error), answer.error
     elif answer.status >= 500:
@@ -216,7 +215,7 @@ def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, 
         if not value.isprintable() or any(ord(c) > 255 for c in value):
             yield "header that cannot be sent", one.endpoint, f"{name}: {value!r}"
     if one.draft.headers.get("Authorization") == f"Bearer {ground.tokens[0]}":
-        return  # a program that may read what the association's auditor may
+        return  # This token may read whatever an auditor may.
     if _succeeds(one.draft.method, answer) and _is_refused(ground, one) and not _is_idle(ground, one, answer):
         yield "bypass", one.endpoint, f"{answer.status}, where the table refuses"
     if one.persona not in STAFF_ALONE:
@@ -229,7 +228,7 @@ def wrong(ground: Ground, one: Question, answer: Answer) -> Iterator[tuple[str, 
 
 
 def _place(error: str) -> str:
-    """The last line of the portal in a traceback, and the kind of error."""
+    """Return the exception type and the last portal frame of a traceback."""
     lines = error.splitlines()
     ours = [
         line.strip() for line in lines if 'File "' in line and "/portal/" in line and "/.venv/" not in line
@@ -239,7 +238,7 @@ def _place(error: str) -> str:
 
 
 def _succeeds(method: str, answer: Answer) -> bool:
-    """Whether something was shown or done."""
+    """Return True if the response shows content or reports a completed action."""
     if method == "OPTIONS" or answer.status >= 400 or answer.status == 304:
         return False
     if 300 <= answer.status < 400:
@@ -249,7 +248,7 @@ def _succeeds(method: str, answer: Answer) -> bool:
 
 
 def _is_idle(ground: Ground, one: Question, answer: Answer) -> bool:
-    """Whether a form that is not valid wrote nothing, and led on or showed a page that is theirs to see."""
+    """Return True if a POST wrote nothing and either redirected or showed a page the user may see."""
     if one.draft.method != "POST" or ground.database.was_changed():
         return False
     has_page = ground.match(one.asked.target, "GET") is not None
@@ -258,14 +257,14 @@ def _is_idle(ground: Ground, one: Question, answer: Answer) -> bool:
 
 
 def _is_refused(ground: Ground, one: Question) -> bool:
-    """Whether the table says that there is nothing to be had, for whoever asks, by this address and method."""
+    """Return True if the access matrix denies this persona, URL and method."""
     method = "GET" if one.draft.method == "HEAD" else one.draft.method
-    found = ground.match(one.asked.target, method)
-    line = ground.table.get((found[0], method)) if found else None
+    matched = ground.match(one.asked.target, method)
+    line = ground.table.get((matched[0], method)) if matched else None
     if line is None:
         return False
     if method == "GET" and set(line.cells["anonymous"].values()) == {"200"}:
-        return False  # for everybody, and so for who has just signed out
+        return False  # Public, so also open to a user who has just signed out.
     cells = line.cells[one.persona]
     if one.draft.keeps_who:
         return _refuses(cells[one.whose], method, one.persona)
@@ -279,32 +278,32 @@ def _refuses(cell: str, method: str, persona: str) -> bool:
     return set(cell.split("+")) <= REFUSED | led_away | ({"409"} if strangers else set())
 
 
-# --- many -----------------------------------------------------------------------------------------
+# --- Runs ---
 
 
 def ask(ground: Ground, seed: int, number: int, errors: Errors, seen: Seen) -> tuple[Question, Answer]:
-    """One request, what it is answered, what it changed, and how the pages are that show the change."""
-    one = question(ground, seed, number)
-    answer = send(ground, one.asked, number, errors)
-    if answer.seconds > SLOW:  # something else may have been at it: the garbage, a first time
-        if ground.database.was_changed():  # or the second would be refused at once
+    """Send one request, check its response and side effects, and restore the database."""
+    case = question(ground, seed, number)
+    answer = send(ground, case.asked, number, errors)
+    if answer.seconds > SLOW:  # Retry: garbage collection or a cold cache may be the cause.
+        if ground.database.was_changed():  # Otherwise the retry would be rejected at once.
             ground.database.put_back()
-        second = send(ground, one.asked, number, errors)
-        seen.asked_again.append(f"{answer.seconds:.2f} s, then {second.seconds:.2f} s {one}")
+        second = send(ground, case.asked, number, errors)
+        seen.asked_again.append(f"{answer.seconds:.2f} s, then {second.seconds:.2f} s {case}")
         answer = replace(answer, seconds=min(answer.seconds, second.seconds))
-    seen.note(answer, str(one))
-    seen.endpoints[one.endpoint] += 1
-    _tell(ground, seen, one, answer)
+    seen.note(answer, str(case))
+    seen.endpoints[case.endpoint] += 1
+    _tell(ground, seen, case, answer)
     if ground.database.was_changed():
-        if one.persona in MEMBERS_ALONE:
+        if case.persona in MEMBERS_ALONE:
             for table in ground.changed_of_others():
                 seen.findings.append(
-                    Finding("changed of others", f"{one.endpoint} {table}", "", one.number, str(one))
+                    Finding("changed of others", f"{case.endpoint} {table}", "", case.number, str(case))
                 )
-        if one.draft.method == "POST" and answer.status in {200, 204, 303}:
-            _look_after(ground, one, answer, errors, seen)
+        if case.draft.method == "POST" and answer.status in {200, 204, 303}:
+            _look_after(ground, case, answer, errors, seen)
         ground.database.put_back()
-    return one, answer
+    return case, answer
 
 
 def _tell(ground: Ground, seen: Seen, one: Question, answer: Answer) -> None:
@@ -313,7 +312,7 @@ def _tell(ground: Ground, seen: Seen, one: Question, answer: Answer) -> None:
 
 
 def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, seen: Seen) -> None:
-    """Pages that show what was kept: an odd text may fail only there."""
+    """Check pages that display the stored input, since a fuzzed value may fail only there."""
     draw = Random(f"{one.number} after")
     parts = {part for part in one.draft.path.split("/") if len(part) == 32}
     near = [each for each in ground.addresses if parts & set(each[1].split("/"))] or list(ground.addresses)
@@ -324,11 +323,11 @@ def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, s
         cookie = ground.made.cookies.get(persona, "")
         draft = Draft("GET", address, [], cookie=cookie, said=[*one.draft.said, f"then {address}"])
         headers = (("Host", "localhost:8000"), ("Cookie", f"rensho={cookie}"))
-        found = ground.match(address, "GET")
+        matched = ground.match(address, "GET")
         looked = Question(
             one.number,
             persona,
-            found[0] if found else "none",
+            matched[0] if matched else "none",
             "own",
             draft,
             Asked("GET", address, headers, b""),
@@ -342,9 +341,12 @@ def _look_after(ground: Ground, one: Question, answer: Answer, errors: Errors, s
 def run(
     made: World, seed: int, numbers: Iterable[int], *, seconds: float = 1e9, only: str = ""
 ) -> Iterator[Seen]:
-    """Ask the requests of *numbers*, as many as *seconds* allow; what was met, after each. The world stays as it is."""
+    """Send the requests in *numbers* for at most *seconds*, yielding the results after each.
+
+    The world is left unchanged.
+    """
     seen, begun, ground = Seen(), time.monotonic(), Ground(made, only)
-    testing, made.app.testing = made.app.testing, False  # errors are answered as they are to people
+    testing, made.app.testing = made.app.testing, False  # Render error pages as in production.
     try:
         with listening() as errors:
             for number in numbers:
@@ -358,7 +360,7 @@ def run(
 
 
 def told(seen: Seen) -> None:
-    """Print what was met: findings that are alike together, then figures."""
+    """Print the findings, with duplicates grouped, and then the statistics."""
     alike = seen.kinds()
     for (kind, where), some in sorted(alike.items(), key=lambda item: -len(item[1])):
         print(
@@ -371,8 +373,8 @@ def told(seen: Seen) -> None:
     print(
         f"{seen.seconds:.0f} s in requests, {seen.requests / max(seen.seconds, 1e-9):.0f} a second; the slowest:"
     )
-    for seconds, said in seen.slowest:
-        print(f"  {seconds:.2f} s {said[:300]}")
+    for seconds, description in seen.slowest:
+        print(f"  {seconds:.2f} s {description[:300]}")
     print(f"{len(seen.asked_again)} took more than {SLOW:g} s at first, and were asked once more")
-    for said in seen.asked_again:
-        print(f"  {said[:300]}")
+    for description in seen.asked_again:
+        print(f"  {description[:300]}")

@@ -1,4 +1,4 @@
-"""Odd texts, numbers, times and files: what no page of ours sends. Pure: all is drawn from a given `Random`."""
+"""Fuzz values: unusual texts, numbers, times and files, drawn from a given `Random`."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ DIRECTIONS: Final = (
     "e" + "\u0301" * 400,
 )
 BROKEN: Final = ("\ud800", "a\udfffb", "\udc80\udcff", "\ufffe\uffff", "\U0010ffff")
-"""Lone surrogates (sent as the bytes that UTF-8 forbids), bytes that are no text, and code points that are none."""
+"""Lone surrogates (sent as invalid UTF-8), undecodable bytes and noncharacters."""
 MEANT: Final = (
     "<script>alert(1)</script>", "{{7*7}}${7*7}<%=7*7%>", "%(name)s %s %n {0} {a.b}", "' OR 1=1 --", "a\\' \" `",
     "../../../../etc/passwd", "=cmd|'/c calc'!A1", "javascript:alert(1)", "//evil.example/", 'a,b;c\td|e\n"f',
     "None", "null", "undefined", "NaN", "true", "[]", "{}", "on", "-", ".", "..", " ", "\n", "　", "%", "_", "\\", "*",
 )  # fmt: skip
-"""Texts that mean something to a language behind the page, if one listens."""
+"""Strings that are special in HTML, templates, SQL, paths or spreadsheets."""
 NUMBERS: Final = (
     "0", "-1", "-0", "1.5", "1e999", "1e-999", "٣", "²", "+7", " 7 ", "1_000", "0x10", "007", "2147483648", "9223372036854775807",
     "9223372036854775808", "-9223372036854775809", "1" + "0" * 30, "9" * 5_000, "1/0", "0/1", "-1/2", "1/3", "NaN", "Infinity", "-inf",
@@ -51,7 +51,7 @@ TIMES: Final = (
 
 
 def text(draw: Random) -> str:
-    """A text that is odd in one of the ways of this file; mostly short, seldom up to a mebibyte."""
+    """Return a random fuzz string: usually short, occasionally up to a mebibyte."""
     kind = draw.random()
     if kind < 0.12:
         return ""
@@ -77,7 +77,7 @@ def text(draw: Random) -> str:
 
 
 def long(draw: Random) -> str:
-    """A text around a limit: of a column, of a form, of a page."""
+    """Return a string whose length is near a column, form or page limit."""
     length = draw.choice((100, 200, 201, 256, 2_000, 2_001, 10_000, 65_536, 200_000, 1 << 20))
     unit = draw.choice(
         (
@@ -105,7 +105,7 @@ def long(draw: Random) -> str:
 
 
 def changed(given: str, draw: Random) -> str:
-    """*given* with a small change somewhere: what is nearly right reaches further than what is wrong."""
+    """Return *given* with one small mutation. Nearly valid input reaches deeper code."""
     at = int(draw.random() * (len(given) + 1))
     kind = draw.randrange(6)
     if kind == 0:
@@ -121,11 +121,11 @@ def changed(given: str, draw: Random) -> str:
     return f" {given}\u3000"
 
 
-# --- files ----------------------------------------------------------------------------------------
+# --- Files ---
 
 
 def file(draw: Random, good: bytes) -> bytes:
-    """A file that is not what it says: *good* damaged, or another kind, or one that grows when it is opened."""
+    """Return a fuzzed file: *good* corrupted, a file of another type, or a decompression bomb."""
     kind = draw.randrange(8)
     if kind == 0:
         return b""
@@ -136,7 +136,7 @@ def file(draw: Random, good: bytes) -> bytes:
     if kind == 5:
         try:
             return packed_again(draw, good)
-        except Exception:  # no zip file, or one that an earlier change has damaged in any of many ways
+        except Exception:  # Not a zip file, or corrupted by an earlier mutation.
             return damaged(draw, good)
     if kind == 6:
         return draw.randbytes(draw.choice((1, 100, 70_000)))
@@ -144,7 +144,7 @@ def file(draw: Random, good: bytes) -> bytes:
 
 
 def damaged(draw: Random, good: bytes) -> bytes:
-    """*good* cut off, with bytes turned over, doubled, or with something after its end."""
+    """Return *good* truncated, doubled, or with bytes flipped, inserted or zeroed."""
     data = bytearray(good or b"x")
     kind = draw.randrange(5)
     at = int(draw.random() * len(data))
@@ -163,9 +163,9 @@ def damaged(draw: Random, good: bytes) -> bytes:
 
 
 def packed_again(draw: Random, good: bytes) -> bytes:
-    """A zip file (xlsx, docx) of which one part is damaged, missing, huge or another, and the rest is whole."""
-    made = io.BytesIO()
-    with zipfile.ZipFile(io.BytesIO(good)) as old, zipfile.ZipFile(made, "w", zipfile.ZIP_DEFLATED) as new:
+    """Return a zip file (xlsx, docx) in which one part is corrupt, missing, huge or malformed."""
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(io.BytesIO(good)) as old, zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as new:
         names = old.namelist()
         chosen, kind = draw.choice(names), draw.randrange(5)
         for name in names:
@@ -177,11 +177,11 @@ def packed_again(draw: Random, good: bytes) -> bytes:
                     damaged(draw, data), b" " * (20 << 20), _ENTITIES + data, data.replace(b">", b" a='\xff'>", 3),
                 )[kind - 1]  # fmt: skip
             new.writestr(name, data)
-    return made.getvalue()
+    return buffer.getvalue()
 
 
 def table(draw: Random) -> str:
-    """A table of odd cells, with a head that the portal knows."""
+    """Return a table of fuzzed cells under a header that the portal recognises."""
     heads = (
         "作品名",
         "種別",
@@ -209,7 +209,7 @@ _ENTITIES: Final = b'<?xml version="1.0"?><!DOCTYPE a [<!ENTITY b "cc"><!ENTITY 
 
 
 def _png(wide: int, high: int) -> bytes:
-    """The head of a picture that says it is *wide* × *high* pixels, and then holds next to none."""
+    """Return a PNG that declares *wide* × *high* pixels but contains almost none."""
 
     def chunk(name: bytes, data: bytes) -> bytes:
         return len(data).to_bytes(4, "big") + name + data + zlib.crc32(name + data).to_bytes(4, "big")
@@ -223,11 +223,11 @@ def _png(wide: int, high: int) -> bytes:
 
 
 def _zip(*parts: tuple[str, bytes]) -> bytes:
-    made = io.BytesIO()
-    with zipfile.ZipFile(made, "w", zipfile.ZIP_DEFLATED) as file:
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as file:
         for name, data in parts:
             file.writestr(name, data)
-    return made.getvalue()
+    return buffer.getvalue()
 
 
 _SMALL: Final = (

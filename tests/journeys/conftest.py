@@ -1,4 +1,4 @@
-"""What the journeys share: a browser, and a portal in which nothing but an association is."""
+"""Fixtures for end-to-end journeys: a browser, and a portal that has only an association."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,15 +13,15 @@ from tests.support.servers import headless
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    """Closed with its module, as in tests/browser."""
-    with headless() as one:
-        yield one
+    """Yield a module-scoped browser; tests/browser/conftest.py explains the scope."""
+    with headless() as instance:
+        yield instance
 
 
 @pytest.fixture
 def portal(tmp_path: Path) -> Iterator[Site]:
-    """A portal with an association in it, and nothing else."""
+    """Yield a running portal that has an association and nothing else."""
     (tmp_path / "portal").mkdir()
-    with site("empty", tmp_path / "portal") as one:
+    with site("empty", tmp_path / "portal") as running:
         an_association()
-        yield one
+        yield running

@@ -1,7 +1,6 @@
-"""Somebody who has a keyboard and nothing else: Tab, Shift+Tab, arrows, Space, Enter, Escape, and typing.
+"""Drive pages with the keyboard only: Tab, Shift+Tab, arrows, Space, Enter, Escape and typing.
 
-At every stop it is looked whether one sees where one is, whether the order is that of the page, and
-whether one gets on from there.
+At every tab stop it checks that the focus is visible, follows the page order and is not trapped.
 """
 
 import re
@@ -61,16 +60,16 @@ _FOCUS = """(wanted) => {
 
 @dataclass
 class Hands:
-    """Two hands on a keyboard before *page*. What they cannot do fails the test."""
+    """A keyboard-only user of *page*. Anything that cannot be done by keyboard fails the test."""
 
     page: Page
     home: str
     said: Callable[[str], str] = str
 
-    # --- moving the focus -------------------------------------------------------------------------
+    # --- Moving the focus ---
 
     def goes_to(self, wanted: ElementHandle, what: str) -> None:
-        """Tab to *wanted*, forwards or backwards, whichever is nearer in the page."""
+        """Tab to *wanted*, forwards or backwards depending on its position in the page."""
         self.page.evaluate(pages._measures())
         before = self.page.evaluate(
             "(wanted) => { const one = document.activeElement; window.renshoLast = one === document.body ? null : one;"
@@ -86,7 +85,7 @@ class Hands:
             self.page.keyboard.press(key)
             stop = self.looks(wanted, backwards=before == "back")
             if stop is None or stop["ends"]:
-                rounds += 1  # the end of the page: on from its other end
+                rounds += 1  # End of the page: wrap around.
             if stop is None:
                 continue
             if stop["at"]:
@@ -104,7 +103,7 @@ class Hands:
         raise AssertionError(f"the arrows do not lead to a choice on {self.page.url}")
 
     def looks(self, wanted: ElementHandle | None = None, *, backwards: bool = False) -> dict[str, Any] | None:
-        """Where the focus is: in sight, marked well enough, in the order of the page. None at the end of the page."""
+        """Assert that the focus is visible and in page order. Return its details, or None at the end."""
         stop: dict[str, Any] | None = self.page.evaluate(_FOCUS, wanted)
         if stop is None:
             return None
@@ -121,15 +120,15 @@ class Hands:
         assert stop["ratio"] >= LEAST_CONTRAST, f"the focus stands out by {stop['ratio']:.2f} only at {at}"
         return stop
 
-    # --- doing things -----------------------------------------------------------------------------
+    # --- Actions ---
 
     def opens(self, address: str) -> None:
         self.page.goto(address if "://" in address else self.home + address)
 
     def presses(self, label: str, *, stays: bool = False) -> None:
-        """Go to the button or link with this label and press Enter; a menu or question around it is opened first.
+        """Tab to the button or link with this label and press Enter, opening any enclosing menu first.
 
-        *stays*: what it brings is put into this page.
+        Set *stays* if the response updates the current page instead of navigating.
         """
         until = time.monotonic() + PATIENCE
         while time.monotonic() < until:
@@ -140,7 +139,7 @@ class Hands:
                 if stays:
                     with self.page.expect_response("**"):
                         self.page.keyboard.press("Enter")
-                    self.page.wait_for_timeout(300)  # until it is put in and has the focus
+                    self.page.wait_for_timeout(300)  # Wait for the content to be inserted and focused.
                     return
                 with self.page.expect_navigation():
                     self.page.keyboard.press("Enter")
@@ -151,26 +150,28 @@ class Hands:
     def _pressable(self, label: str) -> ElementHandle | None:
         for place in ("main", "body"):
             for role in ("button", "link"):
-                found = self.page.locator(place).get_by_role(
+                candidates = self.page.locator(place).get_by_role(
                     role, name=self.said(label), exact=True, include_hidden=True
                 )
-                for one in found.all():
-                    if one.evaluate("(one) => one.closest('details') !== null || one.checkVisibility()"):
-                        return one.element_handle()
+                for candidate in candidates.all():
+                    if candidate.evaluate(
+                        "(one) => one.closest('details') !== null || one.checkVisibility()"
+                    ):
+                        return candidate.element_handle()
         return None
 
     def _unfold(self, wanted: ElementHandle) -> None:
-        """Open, with the keyboard, each fold that *wanted* lies in."""
+        """Open each ``details`` element that contains *wanted*, using the keyboard."""
         folds = wanted.evaluate_handle(
             "(one) => { const found = []; for (let up = one.closest('details'); up; up = up.parentElement.closest('details'))"
             " if (!up.open && !up.querySelector('summary').contains(one)) found.unshift(up.querySelector('summary')); return found }"
         )
         for summary in folds.get_properties().values():
-            one = summary.as_element()
-            assert one is not None
-            self.goes_to(one, "what unfolds")
+            element = summary.as_element()
+            assert element is not None
+            self.goes_to(element, "what unfolds")
             self.page.keyboard.press("Enter")
-            assert one.evaluate("(one) => one.parentElement.open"), (
+            assert element.evaluate("(one) => one.parentElement.open"), (
                 f"Enter does not unfold it on {self.page.url}"
             )
 
@@ -180,7 +181,7 @@ class Hands:
         self.page.keyboard.insert_text(text)
 
     def ticks(self, label: str, *, begins: bool = False) -> None:
-        """Tick a box, or pick one of several."""
+        """Check a checkbox or radio button."""
         field = self._field(label, begins=begins)
         self.goes_to(field, f"“{self.said(label)}”")
         if not field.is_checked():
@@ -193,7 +194,7 @@ class Hands:
             False,
             False,
             True,
-        ):  # the first question for a file may pass before anybody listens for it
+        ):  # The first file chooser may open before Playwright listens for it.
             try:
                 with self.page.expect_file_chooser(timeout=4_000) as coming:
                     self.page.keyboard.press("Space")
@@ -205,7 +206,7 @@ class Hands:
                 return
 
     def downloads(self, label: str, file: Path) -> Path:
-        """Follow a link to a file, and keep it as *file*."""
+        """Follow a download link and save the result as *file*."""
         wanted = self._pressable(label)
         assert wanted is not None, f"there is no “{self.said(label)}” on {self.page.url}:\n{self.reads()}"
         self._unfold(wanted)
@@ -218,23 +219,23 @@ class Hands:
     def _field(self, label: str, *, begins: bool = False) -> ElementHandle:
         words = self.said(label)
         name = re.compile(f"^{re.escape(words)}") if begins else words
-        found = self.page.locator("main").get_by_label(name, exact=not begins).first.element_handle()
-        assert found is not None
-        self._unfold(found)
-        return found
+        element = self.page.locator("main").get_by_label(name, exact=not begins).first.element_handle()
+        assert element is not None
+        self._unfold(element)
+        return element
 
-    # --- reading ----------------------------------------------------------------------------------
+    # --- Reading ---
 
     def reads(self) -> str:
         return self.page.locator("main").inner_text()
 
     def sees(self, *words: str) -> None:
         text = self.reads()
-        for one in words:
-            assert self.said(one) in text, f"“{self.said(one)}” is not on {self.page.url}:\n{text}"
+        for phrase in words:
+            assert self.said(phrase) in text, f"“{self.said(phrase)}” is not on {self.page.url}:\n{text}"
 
     def is_told_first_what_is_wrong(self) -> None:
-        """After a refused form: what is wrong has the focus, or comes before everything else one can get to."""
+        """Assert that a rejected form's error summary has the focus or precedes all other tab stops."""
         before = self.page.evaluate(
             "() => { const alert = document.querySelector('main [role=alert]'); if (!alert) return 'there is none';"
             " if (alert.contains(document.activeElement)) return '';"
@@ -245,7 +246,7 @@ class Hands:
         assert before == "", f"what is wrong does not come first on {self.page.url}: {before}"
 
     def skips_to_the_content(self) -> None:
-        """The first stop of a page leads past its head."""
+        """Assert that the first tab stop is a working skip link."""
         self.page.evaluate(pages._measures())
         self.page.evaluate("() => { window.renshoLast = null }")
         self.page.keyboard.press("Tab")

@@ -1,4 +1,4 @@
-"""People at their browsers: what they click, type and read, and nothing else."""
+"""Drive pages as a user would: by clicking, typing and reading."""
 
 import re
 import time
@@ -11,12 +11,12 @@ from playwright.sync_api import Browser, Locator, Page, expect
 
 from portal.identity.mfa import totp
 
-PATIENCE = 15.0  # seconds for the worker to deliver a message or to seal a letter
+PATIENCE = 15.0  # Seconds for the worker to deliver a message or seal a letter.
 
 
 @dataclass
 class Person:
-    """Somebody with a browser of their own. ``said`` gives a label in the language of that person's pages."""
+    """A user with their own browser. ``said`` translates a label into the user's interface language."""
 
     page: Page
     home: str
@@ -27,19 +27,19 @@ class Person:
     said: Callable[[str], str] = str
     complaints: list[str] = field(default_factory=list)
 
-    # --- moving about -----------------------------------------------------------------------------
+    # --- Navigation ---
 
     def opens(self, address: str) -> None:
-        """Type an address, or a path of the portal, into the browser."""
+        """Open a URL, or a path in the portal."""
         self.page.goto(address if "://" in address else self.home + address)
 
     def clicks(self, label: str) -> None:
-        """The button or link with this label in the page; else in the frame around it.
+        """Click the button or link with this label, preferring the main content to the layout.
 
-        What cannot be taken back asks first: its question is opened, and answered with the same label.
+        If the action asks for confirmation, the prompt is opened and confirmed with the same label.
         """
         until = time.monotonic() + PATIENCE
-        while time.monotonic() < until:  # the page may still be on its way
+        while time.monotonic() < until:  # The page may still be loading.
             question = self.page.locator("details.ask:not([open]) > summary").filter(
                 has_text=re.compile(rf"^\s*{re.escape(self.said(label))}\s*$")
             )
@@ -47,21 +47,21 @@ class Person:
                 question.first.click()
             for place in (self.page.locator("main"), self.page.locator(".within"), self.page.locator("body")):
                 for role in ("button", "link"):
-                    found = place.get_by_role(role, name=self.said(label), exact=True)
-                    if found.count():
+                    matches = place.get_by_role(role, name=self.said(label), exact=True)
+                    if matches.count():
                         with self.page.expect_navigation():
-                            found.first.click()
+                            matches.first.click()
                         return
             time.sleep(0.05)
         raise AssertionError(f"“{self.said(label)}” cannot be clicked on {self.page.url}:\n{self.reads()}")
 
-    # --- filling in -------------------------------------------------------------------------------
+    # --- Forms ---
 
     def fills(self, label: str, text: str) -> None:
         self.page.get_by_label(self.said(label), exact=True).fill(text)
 
     def chooses(self, label: str, *, begins: bool = False) -> None:
-        """Tick a box or pick one of several, by its label (or by how the label begins)."""
+        """Check a checkbox or radio button by its label or, with *begins*, the start of its label."""
         words = self.said(label)
         name = re.compile(f"^{re.escape(words)}") if begins else words
         self.page.get_by_label(name, exact=not begins).check()
@@ -73,7 +73,7 @@ class Person:
         self.page.get_by_label(self.said(label), exact=True).set_input_files(file)
 
     def gives_the_captured_files(self, folder: Path, number: int) -> None:
-        """One for each exhibit of the page that asks for this many."""
+        """Upload a file for each exhibit, asserting that the page has *number* file fields."""
         fields = self.page.locator("main input[type=file][name$=file]")
         expect(fields).to_have_count(number)
         for place, chosen in enumerate(fields.all(), start=1):
@@ -82,36 +82,36 @@ class Person:
             chosen.set_input_files(capture)
 
     def proves_who_it_is(self) -> None:
-        """An act that binds asks for the password again."""
+        """Enter the password for step-up authentication."""
         self.fills("Your password", self.password)
 
-    # --- reading ----------------------------------------------------------------------------------
+    # --- Reading ---
 
     def reads(self) -> str:
-        """The words in the middle of the page."""
+        """Return the text of the main content."""
         return self.page.locator("main").inner_text()
 
     def sees(self, *words: str) -> None:
-        for one in words:
-            expect(self.page.locator("main")).to_contain_text(self.said(one))
+        for phrase in words:
+            expect(self.page.locator("main")).to_contain_text(self.said(phrase))
 
     def waits_for(self, words: str) -> Locator:
-        """Load the page again until it says so."""
+        """Reload the page until it contains *words*."""
         until = time.monotonic() + PATIENCE
         while True:
-            found = self.page.locator("main").get_by_text(self.said(words))
-            if found.count():
-                return found.first
+            matches = self.page.locator("main").get_by_text(self.said(words))
+            if matches.count():
+                return matches.first
             assert time.monotonic() < until, (
                 f"“{self.said(words)}” never came to {self.page.url}:\n{self.reads()}"
             )
             time.sleep(0.2)
             self.page.reload()
 
-    # --- mail -------------------------------------------------------------------------------------
+    # --- Mail ---
 
     def opens_the_mail(self, subject: str, *, of: int = 1) -> None:
-        """The newest of *of* messages to this person whose subject holds these words, in the inbox page."""
+        """Wait for *of* inbox messages to this user with *subject* in the subject, and open the newest."""
         self.opens("/inbox")
         until = time.monotonic() + PATIENCE
         while True:
@@ -125,11 +125,11 @@ class Person:
             self.page.reload()
 
     def follows_the_link(self, begins: str) -> None:
-        """The link in the message that is on the screen."""
+        """Click the link in the open message whose path starts with *begins*."""
         with self.page.expect_navigation():
             self.page.locator(f'main a[href^="{self.home}{begins}"]').click()
 
-    # --- coming in --------------------------------------------------------------------------------
+    # --- Signing in ---
 
     def signs_in(self) -> None:
         self.opens("/sign-in")
@@ -139,22 +139,22 @@ class Person:
         self.gives_the_second_factor()
 
     def gives_the_second_factor(self) -> None:
-        """The code of one's app: that of `code`, or what the authenticator of the demonstration shows."""
+        """Enter a TOTP code, taken from `code` or from the demo's authenticator page."""
         self.fills("Code from your authenticator app", (self.code or self._shown_code)())
         self.clicks("Go on")
 
     def _shown_code(self) -> str:
-        until = time.monotonic() + 40  # whoever has used the codes of now waits for the next
+        until = time.monotonic() + 40  # If the current codes are used up, wait for the next.
         row = re.compile(rf"{re.escape(self.email)}</small></th><td><code>(\d{{6}})</code>")
         while True:
-            found = row.search(self.page.request.get(f"{self.home}/inbox/authenticator").text())
-            if found:
-                return found.group(1)
+            match = row.search(self.page.request.get(f"{self.home}/inbox/authenticator").text())
+            if match:
+                return match.group(1)
             assert time.monotonic() < until, f"the authenticator shows no code of {self.email}"
             time.sleep(0.5)
 
     def sets_up_an_app(self) -> None:
-        """On the page to which one is led: type the secret into an app, and its code into the page."""
+        """Enrol an authenticator app on the open setup page."""
         secret = self.page.locator("code.secret").inner_text().replace("-", "")
         code = totp.code_of_step(secret, totp.step_of(datetime.now(UTC)))
         self.fills("The 6 digits that the app shows", code)
@@ -168,7 +168,7 @@ class Person:
         self.sets_up_an_app()
 
     def downloads(self, label: str, panel: str, folder: Path) -> Path:
-        """Click the link of a panel that gives a file (its label begins so); where the file is."""
+        """Download the link in *panel* whose label starts with *label*, and return the file's path."""
         place = self.page.locator("section.panel").filter(
             has=self.page.get_by_role("heading", name=self.said(panel))
         )
@@ -183,7 +183,7 @@ class Person:
 def at_a_browser(
     browser: Browser, home: str, *, width: int = 1280, height: int = 900, **who: object
 ) -> Person:
-    """A person at a browser that nobody has used yet; what the browser complains of is kept."""
+    """Return a user with a new browser context. Console and server errors are recorded."""
     context = browser.new_context(
         locale="en", viewport={"width": width, "height": height}, reduced_motion="reduce"
     )
@@ -191,7 +191,7 @@ def at_a_browser(
     person = Person(context.new_page(), home, **who)  # type: ignore[arg-type]
 
     def _console(message) -> None:
-        # A page that answers a refused form has status 422; browsers say that in the console too.
+        # Browsers also log 4xx responses, such as the 422 of a rejected form.
         if message.type == "error" and "status of 4" not in message.text:
             person.complaints.append(message.text)
 

@@ -1,4 +1,4 @@
-"""What has been done before a journey begins, or is done by others meanwhile: through use cases, not by clicking."""
+"""Set-up steps for journeys, and other users' actions during them, run through the use cases."""
 
 import sqlite3
 import time
@@ -36,14 +36,14 @@ def an_association() -> None:
 
 
 def the_staff() -> Actor:
-    """Somebody of the association who may do everything there but countersign."""
+    """Create a staff user who may do everything except countersign."""
     return _seated(
         STAFF_EMAIL, "雲野 さくら", "事務局長", [Role.case_manager, Role.counsel, Role.administrator]
     )
 
 
 def a_colleague() -> Actor:
-    """Somebody else of the association who writes letters."""
+    """Create a second staff user, with the counsel role."""
     return _seated(COLLEAGUE_EMAIL, "月岡 楓", "法務担当", [Role.counsel])
 
 
@@ -68,19 +68,19 @@ def _seated(email: str, name: str, title: str, roles: list[Role]) -> Actor:
 
 
 def the_example() -> briefs.Brief:
-    """The brief that ships with the portal, with its four exhibits."""
+    """Return the bundled example brief, with its four exhibits."""
     return briefs.read_toml(examples.example("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml")
 
 
 def the_brief() -> briefs.Brief:
-    """The example's, by somebody who has captured nothing yet: what it says is believed, and no exhibit is named."""
+    """Return the example brief without exhibits, with every fact stated on belief."""
     brief = the_example()
-    facts = tuple(replace(one, basis=briefs.Basis.belief, exhibits=()) for one in brief.facts)
+    facts = tuple(replace(fact, basis=briefs.Basis.belief, exhibits=()) for fact in brief.facts)
     return replace(brief, facts=facts, exhibits=())
 
 
 def a_member_is_asked_and_invited(staff: Actor) -> str:
-    """A member is entered, asked to take part in a campaign, and its legal department invited; the campaign's id."""
+    """Create a member, add it to a new campaign and invite its signatory. Return the campaign's ID."""
     row = members.MemberRow(
         names={"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}, reading="タカハシエイゾウ", category="animation",
         country="JP", slug="takahashi", contact_email=EMAIL,
@@ -99,7 +99,7 @@ def a_draft_is_published(staff: Actor, campaign_id: str) -> drafting.RevisionVie
 
 
 def a_vote_is_opened(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundView:
-    """Two thirds of the members, eight days from now."""
+    """Open a round that needs two thirds of the members and ends in eight days."""
     rule = {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"}
     return db.run(
         signoffs.open_round, _now(staff), letter_id=revision.letter_id, rule=evaluation.parse_rule(rule),
@@ -108,13 +108,13 @@ def a_vote_is_opened(staff: Actor, revision: drafting.RevisionView) -> signoffs.
 
 
 def _now(act: Actor) -> Actor:
-    """The same person, a little later."""
+    """Return *act* with its time and step-up proof set to now."""
     now = datetime.now(UTC)
     return replace(act, at=now, proof=StepUpProof(None, "", now))
 
 
 def mailed_link(portal: Site, email: str) -> str:
-    """The link in the newest invitation that was mailed to *email*; waits until it is there."""
+    """Wait for an invitation to *email* and return the link in the newest one."""
     until = time.monotonic() + 60
     while not (token := _invitation_to(portal, email)):
         assert time.monotonic() < until, f"no invitation came by mail to {email}"
@@ -123,16 +123,16 @@ def mailed_link(portal: Site, email: str) -> str:
 
 
 def _invitation_to(portal: Site, email: str) -> str | None:
-    for path in sorted((portal.folder / "outbox").glob("*.eml"), reverse=True):  # the newest first
-        if email.encode() in path.read_bytes():  # reading a whole message takes much longer
-            found = scenario.mailed_invitation(path)
-            if found is not None and found[0] == email:
-                return found[1]
+    for path in sorted((portal.folder / "outbox").glob("*.eml"), reverse=True):  # Newest first.
+        if email.encode() in path.read_bytes():  # Much faster than parsing the message.
+            invitation = scenario.mailed_invitation(path)
+            if invitation is not None and invitation[0] == email:
+                return invitation[1]
     return None
 
 
 def the_only(portal: Site, table: str) -> str:
-    """The id of the one row of *table*."""
+    """Return the ID of the only row in *table*."""
     with sqlite3.connect(portal.folder / "rensho.db", timeout=10) as database:
-        ((found,),) = database.execute(f"SELECT id FROM {table}").fetchall()
-    return str(found)
+        ((row_id,),) = database.execute(f"SELECT id FROM {table}").fetchall()
+    return str(row_id)

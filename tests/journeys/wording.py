@@ -1,4 +1,4 @@
-"""A member words a draft differently with the keyboard alone: on the page, and in Word."""
+"""Keyboard-only steps in which a member proposes new wording, on the page and through Word."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ from tests.journeys.keyboard import Hands
 
 
 def she_proposes_other_words(naoko: Hands) -> None:
-    """From the revision to a passage, and back."""
+    """Propose new wording for a passage and return to the revision."""
     naoko.presses("Comment")
     naoko.types("The wording", "Our members ask for an answer within ten days.")
     naoko.types("Why", "Two weeks are too long.")
@@ -17,7 +17,7 @@ def she_proposes_other_words(naoko: Hands) -> None:
 
 
 def she_brings_a_word_file_back(naoko: Hands, folder: Path) -> None:
-    """The revision goes out as a Word file, is edited, and comes back as a proposal and a comment."""
+    """Download the revision as a Word file, edit it, and upload it as a proposal and a comment."""
     letter = naoko.downloads("Download as Word", folder / "letter.docx")
     word = Word(letter.read_bytes())
     word.replace("without undue delay", "within ten days")

@@ -1,6 +1,6 @@
-"""Pages that no link leads to: what is shown after something was sent, refused, uploaded or went wrong.
+"""Scenes: pages that no link leads to, such as the result of a submission, an upload or an error.
 
-Each is brought about as people bring it about, in the browser, and looked at like every other page.
+Each is reached through the browser as a user would reach it, and is checked like any other page.
 """
 
 from playwright.sync_api import Browser
@@ -19,7 +19,7 @@ def play_scenes(
     axe: str | None,
     found: Found,
 ) -> None:
-    """All scenes that the portal's state allows. *found* are the pages that each visitor reaches."""
+    """Run all scenes that the portal's state allows. *found* holds the pages each visitor can reach."""
     director = Director(browser, site, language, seen, axe)
     if site.state == "in the vote":
         errors.refusals(director)

@@ -1,4 +1,4 @@
-"""What programs are given: a token, and a webhook whose calls went well and badly."""
+"""Scenes for the API settings: a token, and a webhook with successful and failed deliveries."""
 
 from portal import db
 from portal.api.webhooks import delivery
@@ -9,7 +9,7 @@ from tests.browser.scenes.director import Director, staff
 
 
 def a_token_and_a_webhook(director: Director) -> None:
-    """The endpoint asks for entries that there never are, so nobody is called."""
+    """Show the token and webhook pages. The endpoint matches no event, so nothing is sent."""
     act, secrets = staff(Role.administrator), director.site.app.extensions["rensho-settings"].secrets
     token(act, client=True)
     db.run(webhooks.register, act, url="https://hooks.example/in", kinds=("none:",), secret_key=secrets)

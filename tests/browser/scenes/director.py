@@ -1,4 +1,4 @@
-"""How a scene is brought about: whose browser, what is done in a page, and that what comes of it is looked at."""
+"""Helpers for scenes: open a user's browser, act on a page, and check the resulting page."""
 
 import sqlite3
 from collections.abc import Callable
@@ -14,34 +14,34 @@ from tests.browser.walk import Known, Seen, Walker, walker
 
 
 class Director:
-    """Brings scenes about in one portal, at browsers in which it speaks *language*."""
+    """A scene runner for one portal, with browsers set to *language*."""
 
     def __init__(self, browser: Browser, site: Site, language: str, seen: Seen, axe: str | None) -> None:
         self.browser, self.site, self.language, self.seen, self.axe = browser, site, language, seen, axe
         self.looked_at: Known = {}
 
     def stages(self, who: str, scene: Callable[[Walker], None]) -> None:
-        """Play *scene* at a browser of *who*."""
+        """Run *scene* in a browser signed in as *who*."""
         visitor = self.site.visitors[who]
-        with walker(self.browser, self.site, self.seen, visitor, self.language, self.axe) as one:
-            scene(one)
+        with walker(self.browser, self.site, self.seen, visitor, self.language, self.axe) as browser_walker:
+            scene(browser_walker)
 
     def ids(self, table: str, where: str = "1=1") -> list[str]:
         with sqlite3.connect(self.site.folder / "rensho.db", timeout=10) as database:
             return [row[0] for row in database.execute(f"SELECT id FROM {table} WHERE {where} ORDER BY id")]
 
     def acting(self, who: str) -> Actor:
-        """An act of this visitor, who can sign for a member, proven for whatever it is."""
+        """Return an actor with a step-up proof for this visitor, who must be a member's signatory."""
         person_id = self.site.visitors[who].person_id
-        return next(one for one in demo_after_issue._signatories() if one.person_id == person_id)
+        return next(actor for actor in demo_after_issue._signatories() if actor.person_id == person_id)
 
     def member_of(self, who: str) -> str:
-        """The member for which this visitor acts."""
+        """Return the ID of this visitor's member."""
         return self.acting(who).member_id or ""
 
 
 def arrives(one: Walker, act: Callable[[], object], name: str, *, status: int | None = None) -> None:
-    """Do *act*, wait for the page that comes of it, look at it."""
+    """Call *act*, wait for the resulting page to load, and check it."""
     one.listener.start(one.where(name), name)
     with one.page.expect_navigation(wait_until="load") as coming:
         act()
@@ -74,7 +74,7 @@ def send(page: Page, number: int = 0, *, empty: bool = False) -> Callable[[], No
 
 
 def with_a_file(page: Page, name: str, data: bytes | Path) -> Callable[[], None]:
-    """Choose a file and send its form; a large one is given by its *data*'s place on disk."""
+    """Return a function that chooses a file and submits its form. Pass a path for large *data*."""
     given = data if isinstance(data, Path) else {"name": name, "mimeType": "text/plain", "buffer": data}
 
     def give() -> None:
@@ -88,7 +88,7 @@ def with_a_file(page: Page, name: str, data: bytes | Path) -> Callable[[], None]
 
 
 def change(page: Page, name: str, value: str) -> None:
-    """Give a hidden field of every form another value, as if the page were an old one."""
+    """Set a hidden field in every form, to simulate a stale page."""
     page.evaluate(
         "([name, value]) => { for (const one of document.querySelectorAll(`[name=${name}]`)) one.value = value }",
         [name, value],

@@ -1,4 +1,4 @@
-"""Invitations: the page behind the link in each of its states, what whoever invited sees of it, many at once."""
+"""Scenes for invitations: each state as the recipient and the inviter see it, and bulk invitations."""
 
 import re
 import secrets
@@ -22,35 +22,35 @@ takahashi, not an address
 
 
 def an_invitation(director: Director) -> None:
-    """The page behind the link in an invitation's mail, its mistakes, and the page of one that is used up."""
+    """Show an invitation's page, its validation errors, and the page for an invalid link."""
     site = director.site
 
-    def scene(one: Walker) -> None:
-        link = newest_invitation(one)
-        one.opens(link)
-        for number, asks in enumerate(one.page.evaluate(ASKING)):
+    def scene(walker: Walker) -> None:
+        link = newest_invitation(walker)
+        walker.opens(link)
+        for number, asks in enumerate(walker.page.evaluate(ASKING)):
             if asks:
-                one.page.goto(site.url + link)
-                arrives(one, send(one.page, number, empty=True), "/invitation sent empty", status=422)
-        one.opens("/invitation/no-such-token")
+                walker.page.goto(site.url + link)
+                arrives(walker, send(walker.page, number, empty=True), "/invitation sent empty", status=422)
+        walker.opens("/invitation/no-such-token")
 
     director.stages("anonymous", scene)
 
 
 def newest_invitation(one: Walker) -> str:
-    """The path of the newest invitation's link, as the inbox shows it."""
+    """Return the path of the newest invitation link in the inbox."""
     for mail in re.findall(r'href="(/inbox/[^"]+)"', one.page.request.get(one.site.url + "/inbox").text()):
-        found = re.search(r"/invitation/[\w-]+", one.page.request.get(one.site.url + mail).text())
-        if found:
-            return found.group()
+        match = re.search(r"/invitation/[\w-]+", one.page.request.get(one.site.url + mail).text())
+        if match:
+            return match.group()
     raise AssertionError("no invitation is in the inbox")
 
 
-# --- an answer that waits for whoever invited -----------------------------------------------------
+# --- Invitations that need follow-up ---
 
 
 def invitations_answered(director: Director) -> None:
-    """An invitation in each of its states, to its holder, to staff and to the company's manager."""
+    """Show an invitation in each state to its recipient, to staff and to the company's manager."""
     sent = {what: _invited(director, what) for what in ("bounced", "declined", "named", "late", "withdrawn")}
     holder = system_actor(datetime.now(UTC))
     db.run(members.decline_invitation, holder, token=_link(director, sent["declined"]), reason="担当外です。")
@@ -63,16 +63,20 @@ def invitations_answered(director: Director) -> None:
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
         (past,) = database.execute("SELECT min(sent_at) FROM invitation").fetchone()
         database.execute("UPDATE invitation SET expires_at = ? WHERE id = ?", (past, sent["late"]))
-    director.stages("sakura", lambda one: _followed_up(one, sent))
-    director.stages("shota", lambda one: [one.opens(path) for path in ("/", f"/invitations/{sent['named']}")])
-    links = {what: _link(director, one) for what, one in sent.items()}
-    director.stages("anonymous", lambda one: [one.opens(f"/invitation/{link}") for link in links.values()])
+    director.stages("sakura", lambda walker: _followed_up(walker, sent))
+    director.stages(
+        "shota", lambda walker: [walker.opens(path) for path in ("/", f"/invitations/{sent['named']}")]
+    )
+    links = {what: _link(director, invitation_id) for what, invitation_id in sent.items()}
+    director.stages(
+        "anonymous", lambda walker: [walker.opens(f"/invitation/{link}") for link in links.values()]
+    )
     follows = db.run(members.invite_named, staff(Role.administrator), invitation_id=sent["named"])
-    director.stages("sakura", lambda one: one.opens(f"/invitations/{follows.id}"))
+    director.stages("sakura", lambda walker: walker.opens(f"/invitations/{follows.id}"))
 
 
 def _invited(director: Director, name: str) -> str:
-    """The id of a fresh invitation to Ginga Hotaru Doga, whose manager looks on."""
+    """Create an invitation to the member Ginga Hotaru Doga and return its ID."""
     member = director.member_of("shota")
     address = f"{name}@ginga-doga.example"
     roles = [Role.signatory, Role.manager]
@@ -83,7 +87,7 @@ def _invited(director: Director, name: str) -> str:
 
 
 def _link(director: Director, invitation_id: str) -> str:
-    """A new token for the invitation: the one that was mailed is kept nowhere."""
+    """Give the invitation a new token and return it. The emailed one is not stored."""
     token = secrets.token_urlsafe(32)
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
         database.execute(
@@ -93,7 +97,7 @@ def _link(director: Director, invitation_id: str) -> str:
 
 
 def _comes_back(director: Director, invitation_id: str) -> None:
-    """The mail is delivered by the worker; then the relay says that it came back."""
+    """Wait for the worker to deliver the invitation, then mark it as bounced."""
     sent = False
     until = time.monotonic() + 15
     while not sent:
@@ -107,19 +111,19 @@ def _comes_back(director: Director, invitation_id: str) -> None:
             sent = changed.rowcount == 1
 
 
-def _followed_up(one: Walker, sent: dict[str, str]) -> None:
-    """What waits on the first page, what became of each, and the address that is to be corrected."""
-    one.opens("/")
+def _followed_up(walker: Walker, sent: dict[str, str]) -> None:
+    """Show the home page's to-do items, each invitation, and the form that corrects an email address."""
+    walker.opens("/")
     for what in ("bounced", "declined", "named", "late"):
-        one.opens(f"/invitations/{sent[what]}")
+        walker.opens(f"/invitations/{sent[what]}")
     address = f"/invitations/{sent['bounced']}/address"
-    one.opens(address)
-    one.page.fill("#email", "no address")
-    arrives(one, send(one.page), f"{address} no address", status=422)
+    walker.opens(address)
+    walker.page.fill("#email", "no address")
+    arrives(walker, send(walker.page), f"{address} no address", status=422)
 
 
 def an_invitation_of_somebody_known(director: Director) -> None:
-    """Whoever has an account signs in first, takes the seat with one button, or is somebody else."""
+    """Show an invitation to an existing user: signed out, signed in, and signed in as someone else."""
     staffs = staff(Role.administrator)
     member = director.member_of("shota")
     sent = db.run(
@@ -127,7 +131,7 @@ def an_invitation_of_somebody_known(director: Director) -> None:
     )
     link = f"/invitation/{_link(director, sent.id)}"
     for who in ("anonymous", "taku", "naoko"):
-        director.stages(who, lambda one: one.opens(link))
+        director.stages(who, lambda walker: walker.opens(link))
     db.run(
         members.accept_invitation,
         director.acting("taku"),
@@ -135,19 +139,19 @@ def an_invitation_of_somebody_known(director: Director) -> None:
         name="",
         password=None,
     )
-    director.stages("anonymous", lambda one: one.opens(link))
-    director.stages("taku", lambda one: one.opens("/seats"))
+    director.stages("anonymous", lambda walker: walker.opens(link))
+    director.stages("taku", lambda walker: walker.opens("/seats"))
 
 
 def many_at_once(director: Director) -> None:
-    """What would become of each line, right ones and wrong ones; a file that is none."""
+    """Show the preview of a bulk invitation, with valid and invalid lines."""
 
-    def scene(one: Walker) -> None:
+    def scene(walker: Walker) -> None:
         for lines in (MANY.splitlines()[0], MANY):
-            one.page.goto(one.site.url + "/members/invitations")
-            one.page.fill("#lines", lines)
-            form = one.page.locator("main form").filter(has=one.page.locator("#lines"))
+            walker.page.goto(walker.site.url + "/members/invitations")
+            walker.page.fill("#lines", lines)
+            form = walker.page.locator("main form").filter(has=walker.page.locator("#lines"))
             button = form.locator("button[type=submit]").last
-            arrives(one, button.click, f"/members/invitations {len(lines.splitlines())} lines")
+            arrives(walker, button.click, f"/members/invitations {len(lines.splitlines())} lines")
 
     director.stages("sakura", scene)

@@ -1,4 +1,4 @@
-"""People and companies: seats, authority, a person's account, as those see them who look after them."""
+"""Scenes for managing users and members: seats, authority claims and accounts."""
 
 from datetime import timedelta
 
@@ -12,24 +12,24 @@ from tests.browser.walk import Walker
 
 
 def an_authority(director: Director) -> None:
-    """A claim that waits, is asked about and verified; the forms that claim and hand over."""
+    """Show an authority claim as pending, queried and verified, and the claim and handover forms."""
     claim = a_claim(director)
     place, seat = f"/authority/{claim.id}", f"/seats/{claim.seat.id}"
 
-    def of_staff(one: Walker) -> None:
+    def of_staff(walker: Walker) -> None:
         for path in ("/", "/authority", place, f"/members/{claim.seat.member_id}"):
-            one.opens(path)
-        one.page.goto(director.site.url + place)
-        number = one.page.evaluate(
+            walker.opens(path)
+        walker.page.goto(director.site.url + place)
+        number = walker.page.evaluate(
             "() => [...document.querySelectorAll('main form')].findIndex((form) => form.action.endsWith('/decide'))"
         )
-        arrives(one, send(one.page, number), f"{place}/decide without a proof", status=422)
+        arrives(walker, send(walker.page, number), f"{place}/decide without a proof", status=422)
 
-    def of_the_manager(one: Walker) -> None:
+    def of_the_manager(walker: Walker) -> None:
         for path in (place, seat, f"{seat}/authority", f"{seat}/hand-over", "/seats"):
-            one.opens(path)
-        one.page.goto(f"{director.site.url}{seat}/authority")
-        arrives(one, send(one.page, empty=True), f"{seat}/authority sent empty", status=422)
+            walker.opens(path)
+        walker.page.goto(f"{director.site.url}{seat}/authority")
+        arrives(walker, send(walker.page, empty=True), f"{seat}/authority sent empty", status=422)
 
     director.stages("sakura", of_staff)
     director.stages("shota", of_the_manager)
@@ -39,18 +39,18 @@ def an_authority(director: Director) -> None:
         claim_id=claim.id,
         question="Who signed the power?",
     )
-    director.stages("shota", lambda one: one.opens(place))
+    director.stages("shota", lambda walker: walker.opens(place))
     shown = db.read(members.get_claim, staff(Role.case_manager), claim_id=claim.id).digest
     db.run(members.verify_authority, staff(Role.case_manager), claim_id=claim.id, shown=shown)
-    director.stages("sakura", lambda one: one.opens(place))
+    director.stages("sakura", lambda walker: walker.opens(place))
     manager = director.acting("shota")
     db.run(members.hand_over, manager, seat_id=claim.seat.id, email="next@ginga-doga.example", name="銀河 次")
     db.run(members.withdraw_authority, manager, claim_id=claim.id, reason="The power was revoked.")
-    director.stages("shota", lambda one: [one.opens(path) for path in (seat, place)])
+    director.stages("shota", lambda walker: [walker.opens(path) for path in (seat, place)])
 
 
 def an_account_shut(director: Director) -> None:
-    """A person's account as administrators see it: in use, then shut."""
+    """Show an active and a disabled account to an administrator."""
     act = staff(Role.administrator)
     person = db.run(
         identity.create_person, act, email="gone@ginga-doga.example", name="銀河 去", language="ja"
@@ -59,18 +59,18 @@ def an_account_shut(director: Director) -> None:
         members.add_seat, act, person_id=person.id, member_id=director.member_of("shota"), roles=[Role.viewer]
     )
 
-    def scene(one: Walker) -> None:
-        one.opens(f"/people/{director.site.visitors['shota'].person_id}")
-        number = one.page.evaluate("() => document.querySelectorAll('main form').length - 1")
-        arrives(one, send(one.page, number), "/people/* without a proof", status=422)
-        one.opens(f"/people/{person.id}")
+    def scene(walker: Walker) -> None:
+        walker.opens(f"/people/{director.site.visitors['shota'].person_id}")
+        number = walker.page.evaluate("() => document.querySelectorAll('main form').length - 1")
+        arrives(walker, send(walker.page, number), "/people/* without a proof", status=422)
+        walker.opens(f"/people/{person.id}")
 
     db.run(members.disable_person, act, person_id=person.id)
     director.stages("sakura", scene)
 
 
 def a_claim(director: Director) -> members.ClaimView:
-    """That a clerk of a member may sign, as its manager claims it, with a document."""
+    """Create a manager's claim, with a document, that a clerk may sign for the member."""
     manager = director.acting("shota")
     clerk = db.run(
         identity.create_person,
@@ -100,7 +100,7 @@ def a_claim(director: Director) -> members.ClaimView:
 
 
 def companies_that_belong_together(director: Director) -> None:
-    """Sister companies found and named; what would become of two entries that are merged, and that it cannot be now."""
+    """Show the affiliate pages, and the merge preview for a possible and a blocked merge."""
     first, second = director.member_of("shota"), director.member_of("taku")
     act = staff(Role.administrator)
     row = members.MemberRow(
@@ -110,12 +110,12 @@ def companies_that_belong_together(director: Director) -> None:
     twin = db.run(members.create_member, act, row=row).id
     db.run(members.add_sister, act, member_id=first, sister_id=second)
 
-    def scene(one: Walker) -> None:
+    def scene(walker: Walker) -> None:
         for path in (f"/members/{first}", f"/members/{first}/sisters?q=a", f"/members/{first}/sisters?q=zzz"):
-            one.opens(path)
+            walker.opens(path)
         for query in ("?q=Ginga", f"?twin={twin}", f"?twin={second}"):
-            one.opens(f"/members/{first}/merge{query}")
-        one.page.goto(f"{director.site.url}/members/{first}/merge?twin={twin}")
-        arrives(one, send(one.page), "/members/*/merge without a proof", status=422)
+            walker.opens(f"/members/{first}/merge{query}")
+        walker.page.goto(f"{director.site.url}/members/{first}/merge?twin={twin}")
+        arrives(walker, send(walker.page), "/members/*/merge without a proof", status=422)
 
     director.stages("sakura", scene)

@@ -1,4 +1,4 @@
-"""Ways in, and what keeps an account safe: password, second factors, a company's own accounts."""
+"""Scenes for sign-in and account security: passwords, second factors and single sign-on."""
 
 import sqlite3
 from datetime import UTC, datetime, timedelta
@@ -19,7 +19,7 @@ from tests.support.sessions import begin, next_code
 
 
 def a_lost_password(director: Director) -> None:
-    """The pages of a forgotten password, of another address, and of somebody's account."""
+    """Show the pages for a password reset and a change of email address."""
     site = director.site
     person_id = site.visitors["sakura"].person_id
 
@@ -30,82 +30,82 @@ def a_lost_password(director: Director) -> None:
         )  # fmt: skip
         return f"/reset/{token}" if kind == "reset" else f"/account/email/{token}"
 
-    def of_a_stranger(one: Walker) -> None:
-        one.page.goto(site.url + "/reset")
-        one.page.fill("#email", "nobody@alliance.example")
-        arrives(one, send(one.page), "/reset/sent")
-        one.opens("/reset/sent")
-        one.opens("/reset/no-such-token")
+    def as_anonymous(walker: Walker) -> None:
+        walker.page.goto(site.url + "/reset")
+        walker.page.fill("#email", "nobody@alliance.example")
+        arrives(walker, send(walker.page), "/reset/sent")
+        walker.opens("/reset/sent")
+        walker.opens("/reset/no-such-token")
         address = link("reset")
-        one.opens(address)
-        one.page.goto(site.url + address)
-        one.page.fill("#new", "short")
-        arrives(one, send(one.page), "/reset with a short password", status=422)
+        walker.opens(address)
+        walker.page.goto(site.url + address)
+        walker.page.fill("#new", "short")
+        arrives(walker, send(walker.page), "/reset with a short password", status=422)
 
-    def of_staff(one: Walker) -> None:
-        one.opens(link("email", "sakura.new@alliance.example"))
-        one.opens("/account/email")
+    def of_staff(walker: Walker) -> None:
+        walker.opens(link("email", "sakura.new@alliance.example"))
+        walker.opens("/account/email")
 
-    director.stages("anonymous", of_a_stranger)
+    director.stages("anonymous", as_anonymous)
     director.stages("sakura", of_staff)
 
 
 def second_factors(director: Director) -> None:
-    """The page after a right password, its mistakes; setting a factor up, being led there; new recovery codes."""
+    """Show the second sign-in step and the second-factor setup, with their errors."""
     site = director.site
 
-    def of_a_stranger(one: Walker) -> None:
-        one.page.goto(site.url + "/sign-in")
-        one.page.fill("#email", "iris@alliance.example")
-        one.page.fill("#password", scenario.PASSWORD)
-        arrives(one, send(one.page, 1), "/sign-in second step", status=200)
-        one.page.fill("#code", "000000")
-        arrives(one, send(one.page), "/sign-in/second wrong", status=422)
+    def as_anonymous(walker: Walker) -> None:
+        walker.page.goto(site.url + "/sign-in")
+        walker.page.fill("#email", "iris@alliance.example")
+        walker.page.fill("#password", scenario.PASSWORD)
+        arrives(walker, send(walker.page, 1), "/sign-in second step", status=200)
+        walker.page.fill("#code", "000000")
+        arrives(walker, send(walker.page), "/sign-in/second wrong", status=422)
 
-    def of_a_member(one: Walker) -> None:
+    def of_a_member(walker: Walker) -> None:
         page = "/account/second-factor"
-        one.opens("/account")
-        one.opens(page)
-        one.page.fill("#new_code", "000000")
-        arrives(one, send(one.page, 1), f"{page} wrong", status=422)
+        walker.opens("/account")
+        walker.opens(page)
+        walker.page.fill("#new_code", "000000")
+        arrives(walker, send(walker.page, 1), f"{page} wrong", status=422)
 
-    def of_a_weak_session(one: Walker) -> None:
+    def of_a_weak_session(walker: Walker) -> None:
         with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
             database.execute(
                 "UPDATE session SET factors = '[]' WHERE person_id = ?", (site.visitors["taku"].person_id,)
             )
-        one.opens("/account/second-factor")
+        walker.opens("/account/second-factor")
 
-    director.stages("anonymous", of_a_stranger)
+    director.stages("anonymous", as_anonymous)
     director.stages("taku", of_a_member)
     director.stages("taku", of_a_weak_session)
 
 
 def an_account(director: Director) -> None:
-    """An account with passkeys, an app, recovery codes and several browsers; what is asked before one is taken away."""
+    """Show an account with passkeys, an authenticator app, recovery codes and several sessions."""
     iris = director.site.visitors["iris"]
     keep_passkeys(iris.person_id or "")
 
-    def scene(one: Walker) -> None:
+    def scene(walker: Walker) -> None:
         begin(iris.person_id, iris.seat_id)
-        one.opens("/account")
-        one.opens("/account/second-factor")
-        one.page.goto(director.site.url + "/account")
-        form = one.page.locator("form[action$='/account/recovery-codes']")
-        one.page.evaluate(
+        walker.opens("/account")
+        walker.opens("/account/second-factor")
+        walker.page.goto(director.site.url + "/account")
+        form = walker.page.locator("form[action$='/account/recovery-codes']")
+        walker.page.evaluate(
             "() => { for (const one of document.querySelectorAll('main details')) one.open = true }"
         )
         form.locator("input[name=code]").fill(next_code("iris@alliance.example"))
-        arrives(one, form.locator("button[type=submit]").click, "/account/recovery-codes", status=200)
-        one.page.goto(director.site.url + "/account/email")
-        arrives(one, send(one.page, empty=True), "/account/email sent empty", status=422)
-        one.opens("/account/events")
+        arrives(walker, form.locator("button[type=submit]").click, "/account/recovery-codes", status=200)
+        walker.page.goto(director.site.url + "/account/email")
+        arrives(walker, send(walker.page, empty=True), "/account/email sent empty", status=422)
+        walker.opens("/account/events")
 
     director.stages("iris", scene)
 
 
 def keep_passkeys(person_id: str) -> None:
-    """Two passkeys of this person, which no device has: to be looked at and taken away, not to sign in with."""
+    """Add two dummy passkeys for this user. They can be listed and removed, but not used."""
 
     def keep(session: Session, act: Actor) -> None:
         for name, backed_up in (("iPhone", True), ("Security key in the safe of the secretariat", False)):
@@ -121,7 +121,7 @@ def keep_passkeys(person_id: str) -> None:
 
 
 def a_companys_provider(director: Director) -> None:
-    """A company's own sign-in: found by its domain, come back from in vain, looked after by staff."""
+    """Show single sign-on: discovery by domain, a failed callback, and the staff's settings pages."""
     act = system_actor(datetime.now(UTC))
     member = director.member_of("naoko")
     provider = db.run(
@@ -131,37 +131,39 @@ def a_companys_provider(director: Director) -> None:
     )  # fmt: skip
     page = f"/oidc-providers/{provider.id}"
 
-    def of_a_stranger(one: Walker) -> None:
-        one.opens(f"/oidc/{provider.id}/callback?state=none&code=none")
+    def as_anonymous(walker: Walker) -> None:
+        walker.opens(f"/oidc/{provider.id}/callback?state=none&code=none")
         for address in ("legal@kaze.example", "legal@nobody.example"):
-            one.page.goto(director.site.url + "/oidc")
-            one.page.fill("#address", address)
-            arrives(one, send(one.page), f"/oidc asked for {address}", status=200)
+            walker.page.goto(director.site.url + "/oidc")
+            walker.page.fill("#address", address)
+            arrives(walker, send(walker.page), f"/oidc asked for {address}", status=200)
 
-    def of_staff(one: Walker) -> None:
+    def of_staff(walker: Walker) -> None:
         for path in (
             f"/members/{member}/sign-in",
             f"/members/{member}/sign-in/new",
             "/association/sign-in/new",
             page,
         ):
-            one.opens(path)
-        one.page.goto(director.site.url + page)
-        asking = one.page.locator("main form").filter(has=one.page.locator("[name=do][value=ask]"))
-        arrives(one, asking.locator("button").click, f"{page} asked in vain", status=200)
+            walker.opens(path)
+        walker.page.goto(director.site.url + page)
+        asking = walker.page.locator("main form").filter(has=walker.page.locator("[name=do][value=ask]"))
+        arrives(walker, asking.locator("button").click, f"{page} asked in vain", status=200)
 
-    director.stages("anonymous", of_a_stranger)
+    director.stages("anonymous", as_anonymous)
     director.stages("sakura", of_staff)
-    director.stages("naoko", lambda one: one.opens("/account/company"))
+    director.stages("naoko", lambda walker: walker.opens("/account/company"))
     _link_to(provider.id, provider.issuer, director.site.visitors["naoko"].person_id or "")
-    director.stages("naoko", lambda one: one.opens("/account/company"))
+    director.stages("naoko", lambda walker: walker.opens("/account/company"))
     administrator = staff(Role.administrator)
     db.run(identity.disable_provider, administrator, provider_id=provider.id)
-    director.stages("sakura", lambda one: [one.opens(path) for path in (f"/members/{member}/sign-in", page)])
+    director.stages(
+        "sakura", lambda walker: [walker.opens(path) for path in (f"/members/{member}/sign-in", page)]
+    )
 
 
 def _link_to(provider_id: str, issuer: str, person_id: str) -> None:
-    """Link a person's account, as a sign-in at the provider would."""
+    """Link a user's account to the provider, as a sign-in there would."""
 
     def link(session: Session, act: Actor) -> None:
         session.add(
