@@ -1,8 +1,8 @@
-"""Accounts that are shut, opened again, and reached at another address.
+"""Disable, enable and anonymize accounts, reset second factors, and change email addresses.
 
-Disabling takes effect at once: every session ends, no link that is under way is worth anything, and the
-person's seats rest until the account is enabled. Who may do that, `portal.members` decides, because it
-knows the seats.
+Disabling takes effect immediately: all sessions are revoked, pending links are invalidated, and the person's
+seats are suspended until the account is enabled again. `portal.members` checks the permissions, because they
+depend on seats.
 """
 
 from __future__ import annotations
@@ -32,12 +32,12 @@ from portal.identity.sessions import SessionGrant, renew, revoke
 from portal.notifications import outbox
 
 VALID_FOR: Final = timedelta(hours=1)
-"""How long the link to the new address is good."""
+"""Lifetime of the link that confirms a new email address."""
 EMAIL: Final = "email"
 
 
 def disable(session: Session, act: Actor, *, person_id: str) -> None:
-    """Shut an account; silently if it is. For other rooms, which have checked that the act may."""
+    """Disable an account. Idempotent. The caller must check permissions."""
     person = db.lock(session, Person, person_id)
     if person.disabled_at is not None:
         return
@@ -49,7 +49,7 @@ def disable(session: Session, act: Actor, *, person_id: str) -> None:
 
 
 def enable(session: Session, act: Actor, *, person_id: str) -> None:
-    """Open an account again; silently if it is open. For other rooms, as `disable`."""
+    """Re-enable an account. Idempotent. The caller must check permissions."""
     person = db.lock(session, Person, person_id)
     if person.disabled_at is None:
         return
@@ -60,9 +60,10 @@ def enable(session: Session, act: Actor, *, person_id: str) -> None:
 
 
 def empty_account(session: Session, *, person_id: str, name: str, instead: str) -> None:
-    """Leave nothing of a person in the account's row; *name* and *instead* (an address) stand in.
+    """Erase the personal data in an account's row.
 
-    For other rooms, as `disable`, which comes first.
+    *name* and *instead* are placeholders for the name and the email address. The caller must check
+    permissions and call `disable_account` first.
     """
     person = db.lock(session, Person, person_id)
     person.name, person.email, person.email_key = name, instead, address_key(instead)
@@ -71,19 +72,19 @@ def empty_account(session: Session, *, person_id: str, name: str, instead: str) 
     session.flush()
 
 
-# --- factors that are lost -------------------------------------------------------------------------
+# --- Lost second factors ---
 
 
 def has_second_factor(session: Session, person_id: str) -> bool:
-    """Whether somebody has a second factor. For other rooms; the caller decides who may know."""
+    """Return whether the person has a second factor. The caller must check permissions."""
     return mfa.enrolled_factors(session, person_id).has_second
 
 
 def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
-    """Take away all second factors of somebody who has lost them; every session ends, the person is told.
+    """Remove all of a person's second factors, revoke their sessions and notify them.
 
-    For other rooms, which have checked that the act may, and that it is somebody else's account. Raises
-    `Conflict` where there is none.
+    The caller must check permissions, and that the account is not the actor's own. Raises `Conflict` if the
+    person has no second factor.
     """
     db.lock(session, Person, person_id)
     if not mfa.enrolled_factors(session, person_id).has_second:
@@ -100,14 +101,14 @@ def forget_factors(session: Session, act: Actor, *, person_id: str) -> None:
     mfa.tell(session, act, person_id=person_id, what="forgotten")
 
 
-# --- another address ------------------------------------------------------------------------------
+# --- Email address changes ---
 
 
 def ask_for_address(session: Session, act: Actor, *, email: str) -> None:
-    """Send a link to *email* that makes it the acting person's address; tell the present one.
+    """Send a confirmation link to the new address *email* and notify the current address.
 
-    Whether another account has the address is told to that mailbox only, not to who asks. Raises
-    `ValidationError` for what is no address, or the present one; `TooMany` after many.
+    If another account uses *email*, only that mailbox is told, which prevents account enumeration. Raises
+    `ValidationError` for an invalid or unchanged address and `RateLimitExceeded` after too many requests.
     """
     person = db.lock(session, Person, current_person(act))
     require_permission(act, Permission.email_change, about=step_up_binding(person.id))
@@ -118,19 +119,19 @@ def ask_for_address(session: Session, act: Actor, *, email: str) -> None:
         raise ValidationError([FieldError("email", problem)])
     rate_limits.enter(session, act, limits=rate_limits.limits("email", act, account=person.id))
     challenges.drop(session, act, kind=EMAIL, person_id=person.id)
-    new = email.strip()
+    new_email = email.strip()
     token = challenges.issue(
-        session, act, kind=EMAIL, valid_for=VALID_FOR, person_id=person.id, data={"email": new}
+        session, act, kind=EMAIL, valid_for=VALID_FOR, person_id=person.id, data={"email": new_email}
     )
-    if _of_another(session, new, person.id):
-        emails.tell(session, act, person, "email_taken", to=new)
+    if _of_another(session, new_email, person.id):
+        emails.tell(session, act, person, "email_taken", to=new_email)
     else:
         emails.tell(
             session,
             act,
             person,
             "email_confirm",
-            to=new,
+            to=new_email,
             secret={"path": f"/account/email/{token}"},
             expires_at=(act.at + VALID_FOR).isoformat(),
         )
@@ -151,42 +152,44 @@ def _refusal() -> NotFound:
 
 
 def read_new_address(session: Session, act: Actor, *, token: str) -> str:
-    """The address that the link would give the acting person. Changes nothing. Raises `NotFound`."""
-    found = challenges.look(session, act, kind=EMAIL, token=token)
-    if found is None or found.person_id != current_person(act):
+    """Return the email address that the link would set for the actor. Read-only. Raises `NotFound`."""
+    challenge = challenges.look(session, act, kind=EMAIL, token=token)
+    if challenge is None or challenge.person_id != current_person(act):
         raise _refusal()
-    return str(found.data["email"])
+    return str(challenge.data["email"])
 
 
 def change_address(session: Session, act: Actor, *, token: str, session_token: str) -> SessionGrant:
-    """Take the new address: by the link, and signed in as who asked. Other sessions end, this one is renewed.
+    """Apply an email change, renew the current session and revoke the others.
 
-    Raises `NotFound` for a link that is worth nothing, `Conflict` where another account has the address.
+    The actor must be the person who requested the change. Raises `NotFound` for an invalid link and
+    `Conflict` if another account uses the address.
     """
     read_new_address(session, act, token=token)
-    found = challenges.take(session, act, kind=EMAIL, token=token, refusal=_refusal())
+    challenge = challenges.take(session, act, kind=EMAIL, token=token, refusal=_refusal())
     person = db.lock(session, Person, current_person(act))
-    new = str(found.data["email"])
-    if _of_another(session, new, person.id):
+    new_email = str(challenge.data["email"])
+    if _of_another(session, new_email, person.id):
         raise Conflict(msg("Another account has this address. Nothing was changed."))
-    # By the identifier in it `earlier_addresses` knows whose the old address was.
+    # `list_previous_emails` uses the person_id in this message to find the old address.
     emails.tell(
         session, act, person, "email_changed", person_id=person.id, **emails.place(act, person.language)
     )
-    person.email, person.email_key = new, address_key(new)
-    person.search_key = search_key(person.name, new)
+    person.email, person.email_key = new_email, address_key(new_email)
+    person.search_key = search_key(person.name, new_email)
     challenges.drop(session, act, kind=RESET, person_id=person.id)
-    entered = renew(session, act, token=session_token)
-    revoke(session, act, SignInSession.person_id == person.id, SignInSession.id != entered.session_id)
+    grant = renew(session, act, token=session_token)
+    revoke(session, act, SignInSession.person_id == person.id, SignInSession.id != grant.session_id)
     activity.note(session, act, person.id, EventKind.email_changed)
     log.append(session, act, "identity:email:changed", "account", {})
-    return entered
+    return grant
 
 
 def earlier_addresses(session: Session, person_id: str) -> frozenset[str]:
-    """Addresses that the account had before and that are no other account's now. For other rooms.
+    """Return the account's former email addresses, except those that another account now uses.
 
-    Known from the mail that told the old address of the change, kept as long as others that went there.
+    They are read from the change notifications in the outbox, which are retained as long as the other
+    messages sent to those addresses.
     """
-    had = outbox.given_up(session, person_id)
-    return frozenset(one for one in had if not _of_another(session, one, person_id))
+    previous = outbox.given_up(session, person_id)
+    return frozenset(email for email in previous if not _of_another(session, email, person_id))

@@ -1,8 +1,7 @@
-"""Secrets that are worth something once and for a short time: who asked for what, until when.
+"""Issue and consume short-lived, single-use tokens.
 
-A challenge's token goes to the browser (or into a mail); here is only its hash. The second step of a
-sign-in, a passkey's challenge, the state of a sign-in elsewhere and the link that resets a password are
-all rows of this one table. Used for this room only.
+The token goes to the browser or into an email; only its hash is stored. One table holds the second sign-in
+step, WebAuthn challenges, OIDC state and password reset links. Private to this package.
 """
 
 from __future__ import annotations
@@ -23,12 +22,12 @@ from portal.core.ids import new_id
 from portal.identity.models import Challenge
 
 KEPT: Final = timedelta(days=1)
-"""Rows are deleted this long after they have expired."""
+"""How long rows are retained after they expire."""
 
 
 @dataclass(frozen=True)
 class Asked:
-    """A challenge that was issued; ``data`` is what the issuer wanted to find again (JSON)."""
+    """An issued challenge. ``data`` is the JSON payload stored with it."""
 
     id: str
     kind: str
@@ -54,7 +53,7 @@ def issue(
     data: Mapping[str, Any] | None = None,
     token: str | None = None,
 ) -> str:
-    """A new challenge of a *kind*; its token, of 256 random bits unless *token* is given."""
+    """Create a challenge and return its token: *token* if given, otherwise 256 random bits."""
     session.execute(sa.delete(Challenge).where(Challenge.expires_at < act.at - KEPT))
     token = token or secrets.token_urlsafe(32)
     row = Challenge(
@@ -85,15 +84,15 @@ def _find(session: Session, act: Actor, kind: str, token: str, *, lock: bool) ->
 
 
 def look(session: Session, act: Actor, *, kind: str, token: str) -> Asked | None:
-    """The challenge of this kind and token if it could be used now, else None. Changes nothing."""
+    """Return the challenge if it is unused and unexpired, otherwise None. Read-only."""
     row = _find(session, act, kind, token, lock=False)
     return None if row is None else _asked(row)
 
 
 def take(session: Session, act: Actor, *, kind: str, token: str, refusal: PortalError) -> Asked:
-    """Use a challenge up. Raises *refusal* if it never was, was used, or has expired.
+    """Mark a challenge as used. Raise *refusal* if it is unknown, already used or expired.
 
-    Two that use it at once meet at the row's lock: one of them is refused.
+    Concurrent calls serialize on the row lock, so only one succeeds.
     """
     row = _find(session, act, kind, token, lock=True)
     if row is None:
@@ -104,7 +103,7 @@ def take(session: Session, act: Actor, *, kind: str, token: str, refusal: Portal
 
 
 def drop(session: Session, act: Actor, *, kind: str, person_id: str) -> int:
-    """Make every open challenge of this kind and person worthless (a newer one replaces them); how many."""
+    """Invalidate a person's pending challenges of one kind and return their count."""
     return len(
         session.scalars(
             sa.update(Challenge)
@@ -116,7 +115,7 @@ def drop(session: Session, act: Actor, *, kind: str, person_id: str) -> int:
 
 
 def drop_all(session: Session, act: Actor, *, person_id: str) -> None:
-    """Make every open challenge of a person worthless: links that were mailed, sign-ins half done."""
+    """Invalidate all of a person's pending challenges, such as emailed links and unfinished sign-ins."""
     session.execute(
         sa.update(Challenge)
         .where(Challenge.person_id == person_id, Challenge.used_at.is_(None))

@@ -1,4 +1,4 @@
-"""What identity forgets after its time: ended sessions, events, counts of attempts. Called once an hour."""
+"""Purge old sessions, account events and rate-limit counters. Runs hourly."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from portal.identity.people import activity
 
 
 def is_past(session: Session, act: Actor, *, sessions_kept: timedelta) -> bool:
-    """Whether there may be something to forget: a look that an idle worker can afford."""
+    """Return whether any rows may be due for purging. Cheap enough for an idle worker to call."""
     oldest = (
         (SignInSession.last_seen_at, sessions_kept),
         (AccountEvent.at, activity.KEPT_OF_NOBODY),
         (Throttle.window_start, rate_limits.LONGEST_WINDOW + timedelta(hours=1)),
     )
     return any(
-        session.scalar(sa.select(column).where(column < act.at - kept).limit(1)) is not None
-        for column, kept in oldest
+        session.scalar(sa.select(column).where(column < act.at - retention).limit(1)) is not None
+        for column, retention in oldest
     )
 
 
 def sweep(
     session: Session, act: Actor, *, sessions_kept: timedelta, events_kept: timedelta
 ) -> dict[str, int]:
-    """Forget it all; how many sessions and events of accounts."""
+    """Purge expired rows and return the numbers of sessions and account events deleted."""
     rate_limits.sweep(session, act)
     return {
         "sessions": sessions.sweep(session, act, kept=sessions_kept),

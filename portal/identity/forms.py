@@ -1,4 +1,4 @@
-"""Forms of this room: signing in, one's own account, what one proves who one is with."""
+"""Forms for sign-in, account settings and second factors."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _CODE = {"autocomplete": "one-time-code", "inputmode": "numeric"}
 
 
 class SignInForm(Form):
-    """E-mail address and password."""
+    """Sign-in with an email address and password."""
 
     email = StringField(
         _l("E-mail address"),
@@ -37,7 +37,7 @@ class SignInForm(Form):
 
 
 class AccountForm(Form):
-    """One's own name, language, and how pages and mail look to oneself."""
+    """The user's name, language and display preferences."""
 
     name = StringField(
         _l("Your name"), [InputRequired(), Length(max=200)], render_kw={"autocomplete": "name"}
@@ -55,25 +55,25 @@ class AccountForm(Form):
     def __init__(self, *args: Any, **values: Any) -> None:
         super().__init__(*args, **values)
         settings: Settings = current_app.extensions["rensho-settings"]
-        house = msg("As the association has it (%(zone)s)", zone=settings.timezone).render(language())
-        self.timezone.choices = [("", house), *((name, name) for name in zones())]
+        default_label = msg("As the association has it (%(zone)s)", zone=settings.timezone).render(language())
+        self.timezone.choices = [("", default_label), *((name, name) for name in zones())]
 
     @classmethod
     def showing(cls, **given: Any) -> AccountForm:
-        """The form with what the signed-in person has chosen so far."""
-        who = signed_in()
+        """Return the form prefilled with the signed-in user's settings."""
+        user = signed_in()
         return cls(
-            name=who.person_name,
-            language=who.language,
-            calendar=who.calendar or "",
-            timezone=who.timezone or "",
-            appearance=who.appearance or "",
+            name=user.person_name,
+            language=user.language,
+            calendar=user.calendar or "",
+            timezone=user.timezone or "",
+            appearance=user.appearance or "",
             **given,
         )
 
     @property
     def preferences(self) -> dict[str, str]:
-        """What was chosen, as `edit_account` takes it."""
+        """The selected preferences, in the format that `edit_account` expects."""
         return {
             "calendar": self.calendar.data or "",
             "timezone": self.timezone.data or "",
@@ -82,7 +82,7 @@ class AccountForm(Form):
 
 
 class PasswordForm(Form):
-    """Another password."""
+    """Password change."""
 
     old = PasswordField(
         _l("Present password"), [InputRequired()], render_kw={"autocomplete": "current-password"}
@@ -91,7 +91,7 @@ class PasswordForm(Form):
 
 
 class PasskeyForm(Form):
-    """A passkey alone: to sign in with."""
+    """Sign-in with a passkey."""
 
     passkey = HiddenField(_l("Passkey"), [Length(max=LONGEST_ANSWER)])
     next = HiddenField()
@@ -99,7 +99,7 @@ class PasskeyForm(Form):
 
 
 class SecondForm(PasskeyForm):
-    """The second factor of a sign-in; *step* is the token of the first."""
+    """The second step of sign-in. ``step`` is the token issued by the first step."""
 
     code = StringField(_l("Code from your authenticator app"), [Length(max=100)], render_kw=_CODE)
     recovery = StringField(
@@ -109,7 +109,7 @@ class SecondForm(PasskeyForm):
 
 
 class SetUpForm(StepUpForm):
-    """A new second factor: a code of an app whose secret is in *sealed*, or a passkey."""
+    """Second-factor enrolment with a passkey, or a TOTP code for the encrypted secret in ``sealed``."""
 
     permission = Permission.factor_change
     new_code = StringField(_l("The 6 digits that the app shows"), [Length(max=100)], render_kw=_CODE)
@@ -120,12 +120,12 @@ class SetUpForm(StepUpForm):
 
 
 class FactorForm(StepUpForm):
-    """A button that changes what one proves who one is with."""
+    """Step-up confirmation of a change to the user's second factors."""
 
     permission = Permission.factor_change
 
 
 class RenameForm(Form):
-    """Another name for a passkey."""
+    """A new name for a passkey."""
 
     name = StringField(_l("Name"), [InputRequired(), Length(max=100)], render_kw={"autocomplete": "off"})

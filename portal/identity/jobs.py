@@ -1,4 +1,4 @@
-"""The background job that mails password reset links."""
+"""Register the background job that sends password reset links."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""People, their sessions, and how often somebody tried. Private to this room."""
+"""Database models for people, sessions, credentials and rate limits. Private to this package."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from portal.db import Base, Id, Instant, Json
 
 
 class Person(Base):
-    """Somebody who signs in; what they may do hangs on their seats."""
+    """A user account. Permissions come from the person's seats."""
 
     __tablename__ = "person"
 
@@ -40,7 +40,7 @@ class Person(Base):
 
 
 class SignInSession(Base):
-    """One signed-in browser. The token is in its cookie; here is only its hash."""
+    """A signed-in browser. The token is in its cookie; only the hash is stored."""
 
     __tablename__ = "session"
 
@@ -67,7 +67,7 @@ class SignInSession(Base):
 
 
 class StepUp(Base):
-    """A proof of identity for one act on one thing."""
+    """A step-up authentication for one permission on one target."""
 
     __tablename__ = "proof"
 
@@ -82,7 +82,7 @@ class StepUp(Base):
 
 
 class Challenge(Base):
-    """A secret that is worth something once and for a short time. Here is only its hash."""
+    """A short-lived, single-use token. Only the hash is stored."""
 
     __tablename__ = "challenge"
 
@@ -104,7 +104,7 @@ class Challenge(Base):
 
 
 class Passkey(Base):
-    """A passkey (WebAuthn) of a person. The secret half never leaves the person's device."""
+    """A passkey (WebAuthn credential). The private key stays with the user's authenticator."""
 
     __tablename__ = "passkey"
 
@@ -125,7 +125,7 @@ class Passkey(Base):
 
 
 class Totp(Base):
-    """A person's authenticator app (RFC 6238)."""
+    """A person's authenticator app (TOTP, RFC 6238)."""
 
     __tablename__ = "totp"
 
@@ -139,7 +139,7 @@ class Totp(Base):
 
 
 class RecoveryCode(Base):
-    """A code for when every other factor is lost. Here is only its hash."""
+    """A single-use code for a user who has lost all other factors. Only the hash is stored."""
 
     __tablename__ = "recovery_code"
 
@@ -152,7 +152,7 @@ class RecoveryCode(Base):
 
 
 class OidcProvider(Base):
-    """A company's own identity provider (OpenID Connect), and what the portal is called there."""
+    """A company's OpenID Connect provider and the portal's client credentials for it."""
 
     __tablename__ = "oidc_provider"
 
@@ -174,7 +174,7 @@ class OidcProvider(Base):
 
 
 class OidcIdentity(Base):
-    """Somebody at an identity provider who is somebody here. Never found by an e-mail address."""
+    """A link between a person and a subject at an identity provider. Never looked up by email address."""
 
     __tablename__ = "oidc_identity"
 
@@ -195,7 +195,7 @@ class OidcIdentity(Base):
 
 
 class Throttle(Base):
-    """Attempts of one kind from one corner. Keys are hashes: the table tells nobody who tried."""
+    """A rate-limit counter. Keys are hashed, so the table does not reveal who made the attempts."""
 
     __tablename__ = "throttle"
 
@@ -208,7 +208,7 @@ class Throttle(Base):
 
 
 class AccountEvent(Base):
-    """Something that happened with an account, for its owner's eyes."""
+    """An entry in an account's activity history, shown to its owner."""
 
     __tablename__ = "account_event"
 

@@ -1,9 +1,11 @@
-"""Slowing down those who guess, in the database, so that it holds across workers, nodes and restarts.
+"""Rate limits with exponential backoff, against brute-force attacks.
 
-An attempt is counted *before* it is looked at: guesses sent all at once do not slip through together.
-Counted is who is tried together with where it comes from, and where it comes from alone; who is tried
-alone only for strangers, because else anybody could shut out anybody by failing on purpose. What is
-counted where, and how long one waits, is one table: `LIMITS`.
+Counters are stored in the database, so they apply across workers, nodes and restarts. An attempt is counted
+*before* it is checked, so concurrent guesses cannot exceed the limit.
+
+Sign-in attempts are counted per account and subnet, and per source network. They are counted per account
+alone only from unfamiliar subnets; otherwise anyone could lock a user out by failing on purpose. `LIMITS`
+defines all limits.
 """
 
 from __future__ import annotations
@@ -29,10 +31,10 @@ LONGEST_WAIT: Final = timedelta(minutes=15)
 
 @dataclass(frozen=True)
 class RateLimitBucket:
-    """One thing that is counted: *by* which parts, how many attempts are *free*, within which *window*.
+    """A rate-limit rule: *free* undelayed attempts per *window*, counted by the key parts named in *by*.
 
-    After the free ones each attempt makes the next one wait 1, 2, 4 … seconds, at most *longest*. With
-    *strangers*, whoever comes from a corner that this person has signed in from is not counted.
+    After those, each attempt delays the next by 1, 2, 4, ... seconds, up to *longest*. With *strangers*,
+    attempts from a subnet that the person has signed in from before are not counted.
     """
 
     kind: str
@@ -46,52 +48,52 @@ class RateLimitBucket:
 _MINUTE: Final = timedelta(minutes=1)
 
 LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
-    # POST /sign-in, the password. No count by account alone: a good password is not guessed in any number
-    # of tries that a network allows, and a count would let anybody keep anybody out.
+    # POST /sign-in (password). There is no per-account limit: a good password cannot be guessed online, and
+    # such a limit would let anyone lock a user out.
     "sign-in": (
         RateLimitBucket("sign-in", ("account", "corner"), 5),
         RateLimitBucket("sign-in-from", ("site",), 50),
     ),
-    # POST /sign-in/second. Six digits can be guessed from many corners by who knows the password already;
-    # so strangers are counted by account too. Who signs in from where they did before does not notice.
+    # POST /sign-in/second. An attacker who has the password could guess six digits from many subnets, so
+    # unfamiliar subnets are also limited per account. Users on a familiar subnet are unaffected.
     "second-step": (
         RateLimitBucket("second-step", ("account", "corner"), 5),
         RateLimitBucket("second-step-from", ("site",), 50),
         RateLimitBucket("second-step-strangers", ("account",), 30, strangers=True),
     ),
-    # POST /passkeys/options: each challenge is a row. What answers it cannot be guessed.
+    # POST /passkeys/options. Each challenge adds a row; the response itself cannot be guessed.
     "passkey": (RateLimitBucket("passkey", ("site",), 90, longest=_MINUTE),),
-    # Every form of an act that binds: the session is known, and with it the person.
+    # Step-up authentication forms. The session identifies the person.
     "step-up": (RateLimitBucket("prove", ("session",), 5),),
-    # POST /reset: how often it is asked. What is mailed is limited by `MOST_MAILS` without telling.
+    # POST /reset. This limits requests; `MAX_RESET_EMAILS` silently limits the emails sent.
     "reset": (
         RateLimitBucket("reset", ("account", "corner"), 3),
         RateLimitBucket("reset-from", ("site",), 20),
     ),
-    # POST /account/email: how often a link is sent to an address that somebody says is theirs.
+    # POST /account/email. Limits confirmation emails to unverified addresses.
     "email": (RateLimitBucket("email", ("account",), 5),),
-    # GET and POST /reset/…, /invitation/… and the like with a token that is none. Tokens of 256 bits are
-    # not guessed; this spares the database, and so nobody waits long.
+    # GET and POST /reset/…, /invitation/… and similar with an invalid token. 256-bit tokens cannot be
+    # guessed; this only protects the database, so the delay is short.
     "link": (RateLimitBucket("link", ("site",), 30, longest=_MINUTE),),
-    # POST /oidc, GET /oidc/…/start: looking up whose domain is whose, and making states.
+    # POST /oidc and GET /oidc/…/start, which look up domains and create OIDC state.
     "oidc": (RateLimitBucket("oidc", ("site",), 30, longest=_MINUTE),),
-    # POST /verify and /api/v1/verify: each may take seconds of work.
+    # POST /verify and /api/v1/verify. Each request can take seconds.
     "verify": (RateLimitBucket("verify", ("corner",), 60),),
-    # GET /letters/…/press-kit.zip: it is packed for each who asks, so that it is never out of date.
+    # GET /letters/…/press-kit.zip. The archive is built per request so that it is never stale.
     "press-kit": (RateLimitBucket("press-kit", ("corner",), 120, longest=_MINUTE),),
-    # GET /verify with a reference that is not published: they are counted up, so they can be tried in turn.
+    # GET /verify with an unpublished reference. References are sequential and could be enumerated.
     "reference": (RateLimitBucket("reference", ("corner",), 120, longest=_MINUTE),),
-    # /api/v1 with a token that is none; see "link".
+    # /api/v1 with an invalid token. See "link".
     "api-token": (RateLimitBucket("api-token", ("site",), 20, longest=_MINUTE),),
 }
-"""What is counted, by the thing that is tried. ``corner`` and ``site`` are made of the network address."""
+"""Rate-limit rules by operation. The key parts ``corner`` (subnet) and ``site`` come from the IP address."""
 
 LONGEST_WINDOW: Final = max(count.window for counts in LIMITS.values() for count in counts)
 
 
 @dataclass(frozen=True)
 class Limit:
-    """What is counted (*kind* and *parts*, kept as a hash) and how many attempts are free of a delay."""
+    """A rate-limit rule applied to one request. *kind* and the hash of *parts* identify the counter."""
 
     kind: str
     parts: tuple[str, ...]
@@ -101,30 +103,40 @@ class Limit:
 
     @property
     def key(self) -> str:
-        """The row's key."""
+        """The primary key of the counter's row."""
         return f"{self.kind}:{sha256(chr(31).join(self.parts).encode()).hexdigest()}"
 
 
 def limits(name: str, act: Actor, *, known: bool = False, **parts: str) -> tuple[Limit, ...]:
-    """The limits of *name* in `LIMITS` for this act, the narrowest first; *parts* as its rows name them.
+    """Return the limits that ``LIMITS[name]`` defines for this request, narrowest first.
 
-    *known*: the person whose account is tried has signed in from this corner before.
+    *parts* supplies the key parts that the rules name. *known* means that the account's owner has signed in
+    from this subnet before.
     """
-    given = {**parts, "corner": network(act.address), "site": site(act.address)}
+    key_parts = {**parts, "corner": network(act.address), "site": site(act.address)}
     return tuple(
-        Limit(count.kind, tuple(given[part] for part in count.by), count.free, count.window, count.longest)
-        for count in LIMITS[name]
-        if not (count.strangers and known)
+        Limit(
+            bucket.kind,
+            tuple(key_parts[part] for part in bucket.by),
+            bucket.free,
+            bucket.window,
+            bucket.longest,
+        )
+        for bucket in LIMITS[name]
+        if not (bucket.strangers and known)
     )
 
 
 def network(address: str | None) -> str:
-    """What counts as one corner of the network: an IPv4 address, or the /64 that one IPv6 customer gets."""
+    """Return the subnet of an IP address: an IPv4 address itself, or the /64 of an IPv6 address."""
     return _prefix(address, 64)
 
 
 def site(address: str | None) -> str:
-    """A wider corner: an IPv4 address, or the /48 of IPv6, of which one customer may have all 65,536 /64."""
+    """Return an IPv4 address itself, or the /48 of an IPv6 address.
+
+    One customer may control all 65,536 /64 subnets of a /48.
+    """
     return _prefix(address, 48)
 
 
@@ -141,16 +153,16 @@ def _prefix(address: str | None, bits: int) -> str:
 
 
 def wait_after(count: int, free: int, longest: timedelta = LONGEST_WAIT) -> timedelta | None:
-    """How long nothing more is looked at after *count* attempts: none, 1, 2, 4 … s, at most *longest*."""
+    """Return the delay after *count* attempts: None, then 1, 2, 4, ... seconds, up to *longest*."""
     if count < free:
         return None
     return min(longest, timedelta(seconds=2.0 ** min(count - free, 20)))
 
 
 def _left(row: Throttle, limit: Limit, at: datetime) -> timedelta | None:
-    """How long this row still makes one wait at *at*; None where it does not.
+    """Return the counter's remaining delay at *at*, or None.
 
-    A wait that is longer than any wait can be was set by a clock that has been put back since: it is none.
+    A delay above the limit's maximum means that the clock was set back, and is ignored.
     """
     if row.until is None or not at < row.until <= at + limit.longest:
         return None
@@ -170,7 +182,7 @@ def _refuse(left: timedelta) -> RateLimitExceeded:
 
 
 def check(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
-    """Raise `RateLimitExceeded` while one of the limits makes one wait. Counts nothing."""
+    """Raise `RateLimitExceeded` if any limit imposes a delay. Does not count an attempt."""
     for limit in limits:
         row = session.get(Throttle, limit.key)
         if row is not None and (left := _left(row, limit, act.at)) is not None:
@@ -178,7 +190,7 @@ def check(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
 
 
 def enter(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
-    """Count one attempt under each limit. Raises `RateLimitExceeded`, and counts nothing, while one has to wait."""
+    """Count an attempt against each limit. During a delay, raise `RateLimitExceeded` instead."""
     for limit in limits:
         row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
         if row is None:
@@ -186,7 +198,7 @@ def enter(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
             session.add(row)
         if (left := _left(row, limit, act.at)) is not None:
             raise _refuse(left)
-        # A window that begins in the future was begun before the clock was put back.
+        # A window that starts in the future means that the clock was set back.
         if not timedelta() <= act.at - row.window_start <= limit.window:
             row.window_start, row.count = act.at, 0
         row.count += 1
@@ -196,7 +208,7 @@ def enter(session: Session, act: Actor, *, limits: Iterable[Limit]) -> None:
 
 
 def succeeded(session: Session, _act: Actor, *, limits: Iterable[Limit]) -> None:
-    """The attempt was right: it does not count. The first limit (the narrowest) starts anew."""
+    """Refund a successful attempt: reset the first (narrowest) limit and decrement the others."""
     for number, limit in enumerate(limits):
         row = session.get(Throttle, limit.key, with_for_update=True, populate_existing=True)
         if row is None:
@@ -209,9 +221,9 @@ def succeeded(session: Session, _act: Actor, *, limits: Iterable[Limit]) -> None
 
 
 def sweep(session: Session, act: Actor) -> int:
-    """Forget what no window reaches any more; how many rows. Called once an hour."""
-    past = act.at - LONGEST_WINDOW - LONGEST_WAIT
-    swept = session.scalars(
-        sa.delete(Throttle).where(Throttle.window_start < past).returning(Throttle.key)
+    """Delete expired counters and return their count. Runs hourly."""
+    cutoff = act.at - LONGEST_WINDOW - LONGEST_WAIT
+    deleted = session.scalars(
+        sa.delete(Throttle).where(Throttle.window_start < cutoff).returning(Throttle.key)
     ).all()
-    return len(swept)
+    return len(deleted)

@@ -1,4 +1,4 @@
-"""What other rooms and the pages call: people, sign-in, sessions and proofs, in one list."""
+"""Public interface of the identity package: people, sign-in, sessions, MFA and single sign-on."""
 
 from __future__ import annotations
 

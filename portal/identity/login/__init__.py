@@ -1,1 +1,1 @@
-"""Login, password reset, step-up."""
+"""Sign-in, password reset and step-up authentication."""

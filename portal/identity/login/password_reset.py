@@ -1,10 +1,9 @@
-"""A forgotten password: a link by mail to the account's own address sets another.
+"""Reset a forgotten password with a link sent to the account's email address.
 
-Whoever asks learns nothing: the request does the same work for every address, an account's or not. It
-leaves a job, and the worker, whose time nobody can measure, finds out whether there is an account and
-writes the mail. The link is good once and for 30 minutes, only the newest counts, and it takes no second
-factor away and signs nobody in: after it, one signs in as always (OWASP ASVS 5.0 V6.4.3, NIST SP
-800-63B-4 §4.2).
+To prevent account enumeration by timing, the request does the same work for every address: it enqueues a job,
+and the worker looks up the account and sends the email. The link is single-use, expires after 30 minutes, and
+is invalidated by a newer one. A reset neither removes second factors nor signs the user in (OWASP ASVS 5.0
+V6.4.3, NIST SP 800-63B-4 §4.2).
 """
 
 from __future__ import annotations
@@ -33,9 +32,9 @@ from portal.identity.sessions import revoke
 from portal.jobs import queue
 
 VALID_FOR: Final = timedelta(minutes=30)
-"""How long the link in the mail is good."""
+"""Lifetime of a reset link."""
 MOST_MAILS: Final = 3
-"""Mails to one account in an hour; what is asked beyond is passed over without telling."""
+"""Maximum reset emails per account per hour. Further requests are silently ignored."""
 JOB: Final = "identity.reset"
 _ASKED: Final = "reset-asked"
 _ASKED_FOR: Final = timedelta(hours=1)
@@ -43,57 +42,58 @@ _ASKED_FOR: Final = timedelta(hours=1)
 
 @dataclass(frozen=True)
 class ResetView:
-    """Whose password the link sets."""
+    """The account that a reset link belongs to."""
 
     person_id: str
     email: str
     name: str
     shortest: int
-    """Characters that the password needs at least: fewer where there is a second factor."""
+    """Minimum password length in characters. It is lower if the person has a second factor."""
 
 
 def ask_for_reset(act: Actor, *, email: str) -> None:
-    """Have a link sent to *email*, if it is an account's. Runs its own transactions.
+    """Enqueue a job that sends a reset link to *email* if it has an account. Runs its own transactions.
 
-    Raises `ValidationError` for what is no address, `TooMany` after many requests. What it does, and how long
-    that takes, is the same for every address.
+    Behaviour and timing are the same for every address. Raises `ValidationError` for an invalid address and
+    `RateLimitExceeded` after too many requests.
     """
     if problem := address_problem(email):
         raise ValidationError([FieldError("email", problem)])
     db.run(rate_limits.enter, act, limits=rate_limits.limits("reset", act, account=address_key(email)))
 
-    def leave_a_job(session: Session, act: Actor) -> None:
-        asked = {"email": email.strip(), "address": act.address, "user_agent": act.user_agent}
-        token = challenges.issue(session, act, kind=_ASKED, valid_for=_ASKED_FOR, data=asked)
-        # The token is no secret here: it only names the row, from which the address is deleted in a day.
+    def enqueue(session: Session, act: Actor) -> None:
+        request_data = {"email": email.strip(), "address": act.address, "user_agent": act.user_agent}
+        token = challenges.issue(session, act, kind=_ASKED, valid_for=_ASKED_FOR, data=request_data)
+        # This token is not a secret. It only identifies the row that holds the email address, which is
+        # deleted after a day.
         queue.add(session, JOB, f"{JOB}:{token}", {"asked": token}, act.at)
 
-    db.run(leave_a_job, act)
+    db.run(enqueue, act)
 
 
 def mail_link(act: Actor, payload: Mapping[str, Any]) -> None:
-    """The worker's part: find out whether there is an account, and write to it."""
+    """Look up the account and send its reset email (job handler)."""
     db.run(_mail_link, act, asked=payload["asked"])
 
 
 def _mail_link(session: Session, act: Actor, *, asked: str) -> None:
-    found = challenges.look(session, act, kind=_ASKED, token=asked)
-    if found is None:
-        return  # done before, or too late
+    challenge = challenges.look(session, act, kind=_ASKED, token=asked)
+    if challenge is None:
+        return  # Already handled, or expired.
     challenges.take(session, act, kind=_ASKED, token=asked, refusal=NotFound())
-    key = address_key(found.data["email"])
+    key = address_key(challenge.data["email"])
     person = session.scalars(sa.select(Person).where(Person.email_key == key).with_for_update()).first()
     if person is None or person.disabled_at is not None or _had_enough(session, act, person.id):
         return
-    act = replace(  # the worker writes it down as what it is: asked for by whoever came from there
+    act = replace(  # Attribute the event to the requester, not to the worker.
         act,
         person_id=person.id,
         roles=frozenset(),
-        address=found.data["address"],
-        user_agent=found.data["user_agent"],
+        address=challenge.data["address"],
+        user_agent=challenge.data["user_agent"],
     )
     if person.password_hash is None:
-        # A password would be a way in past the company's own sign-in, which it never had.
+        # This account has no password. Setting one would bypass the company's single sign-on.
         challenges.issue(session, act, kind=RESET, valid_for=timedelta(), person_id=person.id)
         emails.tell(session, act, person, "no_password", **emails.place(act, person.language))
         return
@@ -125,24 +125,26 @@ def _refusal() -> NotFound:
 
 
 def read_reset(session: Session, act: Actor, *, token: str) -> ResetView:
-    """Whose password the link sets. Changes nothing. Raises `NotFound` for a link that is worth nothing."""
-    found = challenges.look(session, act, kind=RESET, token=token)
-    person = session.get(Person, found.person_id) if found and found.person_id else None
+    """Return the account that a reset link belongs to. Read-only. Raises `NotFound` if it is invalid."""
+    challenge = challenges.look(session, act, kind=RESET, token=token)
+    person = session.get(Person, challenge.person_id) if challenge and challenge.person_id else None
     if person is None or person.disabled_at is not None:
         raise _refusal()
-    shortest = passwords.shortest(second_factor=enrolled_factors(session, person.id).has_second)
-    return ResetView(person.id, person.email, person.name, shortest)
+    min_length = passwords.shortest(second_factor=enrolled_factors(session, person.id).has_second)
+    return ResetView(person.id, person.email, person.name, min_length)
 
 
 def reset(act: Actor, *, token: str, new: str) -> None:
-    """Set another password by the link; every session of the person ends, and nobody is signed in.
+    """Set a new password with a reset link and revoke all of the person's sessions.
 
-    Runs its own transactions. Raises `NotFound` for a link that is worth nothing (any more), `ValidationError` for
-    a password that is not good enough; the link can then be used again.
+    Runs its own transactions and does not sign the user in. Raises `NotFound` for an invalid or expired link,
+    and `ValidationError` for a weak password, in which case the link stays valid.
     """
     view = db.read(read_reset, act, token=token)
-    second = db.read(lambda session, _act: enrolled_factors(session, view.person_id).has_second, act)
-    problem = passwords.problem(new, (view.email, view.name), second_factor=second)
+    has_second_factor = db.read(
+        lambda session, _act: enrolled_factors(session, view.person_id).has_second, act
+    )
+    problem = passwords.problem(new, (view.email, view.name), second_factor=has_second_factor)
     if problem is None and _is_the_present_one(act, view, new):
         problem = msg("The new password is the old one.")
     if problem is not None:
@@ -155,7 +157,8 @@ def reset(act: Actor, *, token: str, new: str) -> None:
         if person.disabled_at is not None:
             raise _refusal()
         person.password_hash, person.password_short = new_hash, passwords.is_short(new)
-        challenges.drop_all(session, act, person_id=person.id)  # a sign-in half done with the old one, too
+        # Includes unfinished sign-ins that used the old password.
+        challenges.drop_all(session, act, person_id=person.id)
         revoke(session, act, SignInSession.person_id == person.id)
         activity.note(session, act, person.id, EventKind.password_reset)
         log.append(session, act, "identity:password:reset", "account", {})
@@ -165,5 +168,5 @@ def reset(act: Actor, *, token: str, new: str) -> None:
 
 
 def _is_the_present_one(act: Actor, view: ResetView, new: str) -> bool:
-    present = db.read(lambda s, _act: s.get_one(Person, view.person_id).password_hash, act)
-    return passwords.matches(present, new)
+    current_hash = db.read(lambda s, _act: s.get_one(Person, view.person_id).password_hash, act)
+    return passwords.matches(current_hash, new)

@@ -1,10 +1,11 @@
-"""Signing in, in one step or two, and changing the password. Use cases that run their own transactions.
+"""Sign in with one or two factors, and change passwords.
 
-Hashing takes 30 to 50 ms, and on SQLite a write transaction keeps every other writer waiting. So what
-checks a password counts the attempt in one transaction, hashes outside, and decides in another.
+These functions run their own transactions. Hashing takes 30 to 50 ms and a SQLite write transaction blocks
+all other writers, so a password check counts the attempt in one transaction, hashes outside it, and applies
+the result in another.
 
-Whoever has a second factor is signed in only when that is given too; whether there is one is told only to
-those who have given the right password.
+A user who has a second factor gets a session only after providing it. Whether an account has one is revealed
+only after a correct password.
 """
 
 from __future__ import annotations
@@ -33,16 +34,17 @@ from portal.identity.people.service import current_person
 from portal.identity.sessions import SessionGrant, SessionView, load_session, open_session, renew, revoke
 
 RESET: Final = "reset"
-"""The kind of challenge whose link sets another password (`portal.identity.login.password_reset`)."""
+"""Challenge kind of password reset links (see `portal.identity.login.password_reset`)."""
 _STEP: Final = "second-step"
 _STEP_LASTS: Final = timedelta(minutes=10)
 
 
 @dataclass(frozen=True)
 class SecondStep:
-    """The password was right; a second factor is asked. ``token`` is for the form of the next page only.
+    """A sign-in that passed the password check and now requires a second factor.
 
-    ``passkey``, ``app``, ``recovery``: what the person has to give.
+    ``token`` is only for the form on the next page. ``passkey``, ``app`` and ``recovery`` indicate which
+    factors the person has.
     """
 
     token: str
@@ -56,12 +58,12 @@ def _wrong() -> Forbidden:
 
 
 def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondStep:
-    """A new session, or what is asked next, if address and password belong together. Own transactions.
+    """Check the credentials and return a new session or a `SecondStep`. Runs its own transactions.
 
-    Raises `Forbidden` with one and the same sentence, after the same work, whether the account is
-    unknown, disabled, without a password, or the password wrong; `TooMany` after many attempts.
+    Raises `Forbidden` with the same message and timing whether the account is unknown, disabled or
+    passwordless, or the password is wrong. Raises `RateLimitExceeded` after too many attempts.
     """
-    passwords.warm_up()  # else the first unknown account of a process would take twice as long
+    passwords.warm_up()  # Otherwise a process's first unknown account would take twice as long.
     limits = rate_limits.limits("sign-in", act, account=address_key(email))
     db.run(rate_limits.enter, act, limits=limits)
 
@@ -92,14 +94,18 @@ def _ask_second(session: Session, act: Actor, person_id: str) -> SecondStep:
 
 
 def _second_step(session: Session, person_id: str, token: str) -> SecondStep:
-    has = enrolled_factors(session, person_id)
-    return SecondStep(token, bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
+    factors = enrolled_factors(session, person_id)
+    return SecondStep(token, bool(factors.passkeys), factors.app_since is not None, factors.recovery_left > 0)
 
 
 def look_second_step(session: Session, act: Actor, *, token: str) -> SecondStep | None:
-    """What the second step of this token asks; None if it is over."""
-    asked = challenges.look(session, act, kind=_STEP, token=token)
-    return None if asked is None or asked.person_id is None else _second_step(session, asked.person_id, token)
+    """Return the pending second step for *token*, or None if it has expired or been completed."""
+    challenge = challenges.look(session, act, kind=_STEP, token=token)
+    return (
+        None
+        if challenge is None or challenge.person_id is None
+        else _second_step(session, challenge.person_id, token)
+    )
 
 
 def _too_late() -> Forbidden:
@@ -109,21 +115,22 @@ def _too_late() -> Forbidden:
 
 
 def _step_purpose(session: Session, act: Actor, token: str) -> tuple[Purpose, datetime]:
-    asked = challenges.look(session, act, kind=_STEP, token=token)
-    if asked is None:
+    challenge = challenges.look(session, act, kind=_STEP, token=token)
+    if challenge is None:
         raise _too_late()
-    return Purpose(verification.SECOND_STEP, asked.id, asked.person_id), asked.created_at
+    return Purpose(verification.SECOND_STEP, challenge.id, challenge.person_id), challenge.created_at
 
 
 def ask_second_passkey(session: Session, act: Actor, *, token: str) -> str:
-    """What the browser is given for the second step, as JSON. Raises `Forbidden` if the step is over."""
+    """Return WebAuthn request options for the second step as JSON. Raises `Forbidden` if it has ended."""
     return verification.ask(session, act, purpose=_step_purpose(session, act, token)[0])
 
 
 def take_second_step(act: Actor, *, token: str, answer: Answer) -> SessionGrant:
-    """A new session with two factors, if *answer* is the person's. Runs its own transactions.
+    """Verify the second factor and return a new two-factor session. Runs its own transactions.
 
-    Raises `ValidationError` for a wrong answer, `TooMany` after many, `Forbidden` if the step is over.
+    Raises `ValidationError` for a wrong answer, `RateLimitExceeded` after too many attempts, and `Forbidden`
+    if the step has expired or been completed.
     """
     purpose, password_at = db.read(lambda session, act: _step_purpose(session, act, token), act)
     try:
@@ -134,32 +141,33 @@ def take_second_step(act: Actor, *, token: str, answer: Answer) -> SessionGrant:
         raise
 
     def enter(session: Session, act: Actor) -> SessionGrant:
-        asked = challenges.take(session, act, kind=_STEP, token=token, refusal=_too_late())
-        assert asked.person_id is not None
-        both = [Factor(FactorKind.password, password_at), factor]
-        return open_session(session, act, person_id=asked.person_id, factors=both)
+        challenge = challenges.take(session, act, kind=_STEP, token=token, refusal=_too_late())
+        assert challenge.person_id is not None
+        factors = [Factor(FactorKind.password, password_at), factor]
+        return open_session(session, act, person_id=challenge.person_id, factors=factors)
 
     return db.run(enter, act)
 
 
 def sign_in_with_passkey(act: Actor, *, answer: str) -> SessionGrant:
-    """A new session of whoever holds the passkey; that is two factors by itself. Own transactions.
+    """Return a new session for the passkey's owner. A passkey counts as two factors.
 
-    Raises `ValidationError`.
+    Runs its own transactions. Raises `ValidationError`.
     """
     person_id, factor = verification.check_passkey(act, answer, purpose=verification.SIGN_IN)
     return db.run(open_session, act, person_id=person_id, factors=[factor])
 
 
 def strengthen_purpose(view_id: str, person_id: str) -> Purpose:
-    """What a second factor is for that is given in a session which was begun with one."""
+    """Return the purpose for adding a second factor to a single-factor session."""
     return Purpose(verification.STRENGTHEN, view_id, person_id, view_id)
 
 
 def strengthen(act: Actor, *, token: str, answer: Answer) -> SessionGrant:
-    """Give the second factor in a session that was begun without: it has another token then.
+    """Add a second factor to a single-factor session and rotate its token.
 
-    Runs its own transactions. Raises `ValidationError`, `TooMany`, `NotFound` for an ended session.
+    Runs its own transactions. Raises `ValidationError`, `RateLimitExceeded`, or `NotFound` if the session has
+    ended.
     """
     view = db.read(_live, act, token=token)
     factor = verification.check(
@@ -176,9 +184,10 @@ def _live(session: Session, act: Actor, *, token: str) -> SessionView:
 
 
 def check_own_password(token: str, password: str, act: Actor) -> SessionView:
-    """The live session with this token, if *password* is its person's. Runs its own transactions.
+    """Verify *password* for the session's owner and return the session. Runs its own transactions.
 
-    Raises `ValidationError` for another password, `TooMany` after many attempts, `NotFound` for an ended session.
+    Raises `ValidationError` for a wrong password, `RateLimitExceeded` after too many attempts, and `NotFound`
+    if the session has ended.
     """
 
     def find(session: Session, act: Actor) -> tuple[SessionView, str | None]:
@@ -195,14 +204,17 @@ def check_own_password(token: str, password: str, act: Actor) -> SessionView:
 
 
 def change_password(act: Actor, *, token: str, old: str, new: str) -> SessionGrant:
-    """Set another password and end all other sessions of the person; this one gets another token.
+    """Change the password, rotate this session's token and revoke the person's other sessions.
 
-    Runs its own transactions. Raises `ValidationError` if the old one is wrong or the new one not good enough.
+    Runs its own transactions. Raises `ValidationError` if the old password is wrong or the new one is too
+    weak.
     """
     current_person(act)
     view = check_own_password(token, old, act)
-    second = db.read(lambda session, _act: enrolled_factors(session, view.person_id).has_second, act)
-    problem = passwords.problem(new, (view.email, view.person_name), second_factor=second)
+    has_second_factor = db.read(
+        lambda session, _act: enrolled_factors(session, view.person_id).has_second, act
+    )
+    problem = passwords.problem(new, (view.email, view.person_name), second_factor=has_second_factor)
     if problem is None and new == old:
         problem = msg("The new password is the old one.")
     if problem is not None:

@@ -1,10 +1,10 @@
-"""Step-up: a proof of identity for one act, on one thing, good for five minutes.
+"""Step-up authentication for one action on one target, valid for five minutes.
 
-An act that binds is not carried out because somebody signed in this morning. It takes a factor given
-for *this* permission and *this* digest (`portal.core.actor.StepUpProof`): who finds a browser unlocked, or
-copies its cookie, cannot sign; and a proof given for one text is none for another. The proof is kept, so
-that a form refused for another reason does not ask again. After NIST SP 800-63B-4 §2.2.3
-(reauthentication) and OWASP ASVS 5.0 V7.5.
+A session alone does not authorize a binding action. The user must provide a factor for *this* permission and
+*this* digest (`portal.core.actor.StepUpProof`). An unlocked browser or a stolen cookie is therefore not
+enough to sign, and a proof for one text is not valid for another. The proof is stored, so a form that is
+rejected for another reason does not prompt again. Follows NIST SP 800-63B-4 §2.2.3 (reauthentication) and
+OWASP ASVS 5.0 V7.5.
 """
 
 from __future__ import annotations
@@ -38,34 +38,35 @@ from portal.identity.sessions import (
 
 
 def ways(session: Session, act: Actor, *, token: str, permission: Permission) -> frozenset[FactorKind]:
-    """With which factors the person of this session can give a proof for *permission* now.
+    """Return the factors that this session's user can use to step up for *permission*.
 
-    The password is enough where it is all there is, and again in a session that was begun with a second
-    factor (SP 800-63B-4 §2.2.3: reauthentication by one factor); never to change what the factors are.
+    A password is enough if the user has no second factor. It is also enough in a session that was
+    authenticated with a second factor (SP 800-63B-4 §2.2.3, single-factor reauthentication), except for
+    changing the factors.
     """
     view = load_session(session, token, act.at, touch=False)
     if view is None:
         return frozenset()
-    has, found = enrolled_factors(session, view.person_id), set[FactorKind]()
-    if has.passkeys:
-        found.add(FactorKind.passkey)
-    if has.app_since is not None:
-        found.add(FactorKind.totp)
-    if permission is Permission.factor_change and has.recovery_left:
-        found.add(FactorKind.recovery)
+    enrolled, kinds = enrolled_factors(session, view.person_id), set[FactorKind]()
+    if enrolled.passkeys:
+        kinds.add(FactorKind.passkey)
+    if enrolled.app_since is not None:
+        kinds.add(FactorKind.totp)
+    if permission is Permission.factor_change and enrolled.recovery_left:
+        kinds.add(FactorKind.recovery)
     strong = view.is_strong and permission is not Permission.factor_change
-    if has.has_password and (strong or not has.has_second):
-        found.add(FactorKind.password)
-    return frozenset(found)
+    if enrolled.has_password and (strong or not enrolled.has_second):
+        kinds.add(FactorKind.password)
+    return frozenset(kinds)
 
 
 def purpose_of(view: SessionView, permission: Permission, about: str) -> Purpose:
-    """What a passkey signs for one act: the permission and what it is about, in this session."""
+    """Return the purpose that binds a passkey assertion to this permission, target and session."""
     return Purpose(permission.value, about, view.person_id, view.id)
 
 
 def ask_for_proof(session: Session, act: Actor, *, token: str, permission: Permission, about: str) -> str:
-    """What the browser is given to prove one act with a passkey, as JSON. Raises `NotFound`, `Conflict`."""
+    """Return WebAuthn request options for a step-up as JSON. Raises `NotFound` or `Conflict`."""
     view = load_session(session, token, act.at, touch=False)
     if view is None:
         raise NotFound
@@ -73,18 +74,21 @@ def ask_for_proof(session: Session, act: Actor, *, token: str, permission: Permi
 
 
 def _from_the_sign_in(session: Session, view: SessionView, act: Actor, about: str) -> StepUpProof | None:
-    """The sign-in itself as the proof for setting up factors: where there is none yet, or they are lost.
+    """Return a recent sign-in as the proof for changing factors, or None if it does not qualify.
 
-    Who has just given the password, and has nothing else, or a recovery code, is not asked again.
+    A user who has just signed in is not prompted again if they have no second factor yet or used a recovery
+    code.
     """
     if about != about_factors(view.person_id):
         return None
-    first = not enrolled_factors(session, view.person_id).has_second
+    is_first_factor = not enrolled_factors(session, view.person_id).has_second
     fresh = [
-        one for one in view.factors if act.at - one.at <= FRESH and (first or one.kind is FactorKind.recovery)
+        factor
+        for factor in view.factors
+        if act.at - factor.at <= FRESH and (is_first_factor or factor.kind is FactorKind.recovery)
     ]
     return (
-        StepUpProof(Permission.factor_change, about, min(one.at for one in fresh), tuple(fresh))
+        StepUpProof(Permission.factor_change, about, min(factor.at for factor in fresh), tuple(fresh))
         if fresh
         else None
     )
@@ -93,7 +97,7 @@ def _from_the_sign_in(session: Session, view: SessionView, act: Actor, about: st
 def standing_proof(
     session: Session, act: Actor, *, token: str, permission: Permission, about: str
 ) -> StepUpProof | None:
-    """The proof that this session's person gave for just this act, while it is fresh; else None."""
+    """Return the session's unexpired step-up proof for this permission and target, or None."""
     row = db.first(_given(session, permission.value, about, act.at - FRESH, *alive_with(token, act.at)))
     if row is not None:
         return StepUpProof(permission, about, row.at, factors_of(row.factors))
@@ -107,23 +111,24 @@ def standing_proof(
 def _given(
     permission: str, about: str, since: datetime, hashed: str, seen: datetime, begun: datetime
 ) -> sa.Select[StepUp]:
-    whose = SignInSession.id == StepUp.session_id, is_live(hashed, seen, begun)
-    what = StepUp.permission == permission, StepUp.about == about, StepUp.at > since
-    return sa.select(StepUp).where(*whose, *what).order_by(StepUp.at.desc())
+    session_filter = SignInSession.id == StepUp.session_id, is_live(hashed, seen, begun)
+    proof_filter = StepUp.permission == permission, StepUp.about == about, StepUp.at > since
+    return sa.select(StepUp).where(*session_filter, *proof_filter).order_by(StepUp.at.desc())
 
 
 def prove(
     token: str, permission: Permission, about: str, answer: Answer, act: Actor
 ) -> tuple[StepUpProof, SessionGrant]:
-    """Check *answer* for one act on *about*: the proof, and the session with its new token.
+    """Verify *answer* for one action on *about*. Return the proof and the session with its rotated token.
 
-    Runs its own transactions. Raises `ValidationError` for a wrong answer, `TooMany` after many.
+    Runs its own transactions. Raises `ValidationError` for a wrong answer and `RateLimitExceeded` after too
+    many attempts.
     """
     view, factor = _checked(token, permission, about, answer, act)
 
-    def note(session: Session, act: Actor) -> tuple[StepUpProof, SessionGrant]:
+    def store(session: Session, act: Actor) -> tuple[StepUpProof, SessionGrant]:
         session.execute(sa.delete(StepUp).where(StepUp.at < act.at - 2 * FRESH))
-        entered = renew(session, act, token=token)
+        grant = renew(session, act, token=token)
         row = StepUp(
             id=new_id(),
             session_id=view.id,
@@ -135,15 +140,18 @@ def prove(
         session.add(row)
         session.flush()
         log.append(session, act, "identity:proof:given", row.id, {"for": permission.value, "about": about})
-        return StepUpProof(permission, about, act.at, (factor,)), entered
+        return StepUpProof(permission, about, act.at, (factor,)), grant
 
-    return db.run(note, act)
+    return db.run(store, act)
 
 
 def _checked(
     token: str, permission: Permission, about: str, answer: Answer, act: Actor
 ) -> tuple[SessionView, Factor]:
-    """The session, and the factor given; passkey or code count before a password that a browser filled in."""
+    """Return the session and the verified factor.
+
+    A passkey or code takes precedence over a password, which the browser may have autofilled.
+    """
     view = db.read(lambda session, act: load_session(session, token, act.at), act)
     if view is None:
         raise NotFound

@@ -1,1 +1,1 @@
-"""Passkeys, TOTP, recovery codes."""
+"""Multi-factor authentication: passkeys, TOTP and recovery codes."""

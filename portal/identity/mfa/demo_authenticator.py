@@ -1,7 +1,7 @@
-"""The authenticator of the demonstration: what a phone would show, for people who are invented.
+"""A simulated authenticator app for the demo's fictional users.
 
-Their secrets follow from the installation's, so that nothing has to be kept; the page shows a person's code
-only while the app of that person is the one that the demonstration gave. Never where real people sign in.
+Their TOTP secrets are derived from the installation's secret key. A person's code is shown only while their
+enrolled secret is the derived one. Never use this on an installation with real users.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _BYTES: Final = 20
 
 @dataclass(frozen=True)
 class Shown:
-    """One line of the page. ``code`` is the next one that is good; None: all of now were used, wait."""
+    """A demo user's next valid code. ``code`` is None if all currently valid codes have been used."""
 
     name: str
     email: str
@@ -42,28 +42,28 @@ def _secret(person_id: str) -> str:
 
 
 def give_app(session: Session, act: Actor, *, person_id: str) -> None:
-    """Let the demonstration's authenticator be this person's."""
+    """Enrol the demo authenticator as this person's app."""
     keep_app(session, act, person_id=person_id, secret=_secret(person_id))
 
 
 def codes_of_now(session: Session, act: Actor) -> tuple[Shown, ...]:
-    """The code of each person whose app is the demonstration's, in the order in which they were made.
+    """Return the current code of each person with the demo authenticator, oldest account first.
 
-    A code works once; so while that of now was used, the one that comes next is shown, which is good already.
+    Codes are single-use. If the current one has been used, the next is returned, which is already valid.
     """
     rows = session.execute(
         sa.select(Person, Totp).join(Totp, Totp.person_id == Person.id).order_by(Person.id)
     ).tuples()
     now = totp.step_of(act.at)
-    found = []
+    codes = []
     for person, app in rows:
         secret = _secret(person.id)
         if secret_of(app) != secret:
             continue
         step = max(now, app.last_step + 1)
         code = totp.code_of_step(secret, step) if step <= now + totp.DRIFT else None
-        found.append(Shown(person.name, person.email, code))
-    return tuple(found)
+        codes.append(Shown(person.name, person.email, code))
+    return tuple(codes)
 
 
 def issue_demo_code(session: Session, act: Actor, *, person_id: str) -> str:
@@ -95,5 +95,5 @@ def _matches_published(password_hash: str | None, published: str) -> bool:
 
 
 def seconds_left(act: Actor) -> int:
-    """How long the codes of now are shown yet, in seconds."""
+    """Return the number of seconds until the current codes change."""
     return totp.STEP - int(act.at.timestamp()) % totp.STEP

@@ -1,8 +1,8 @@
-"""Passkeys (WebAuthn level 3): what a browser is asked, and whether its answer is right. Pure.
+"""Build WebAuthn Level 3 options for passkeys and verify the browser's responses.
 
-The only file that knows the library for WebAuthn, and loads it when it is first needed: that takes as long as
-a tenth of all the rest. A passkey is made so that it can be found without a name
-(resident key) and only used after its holder was verified on the device: it is two factors by itself.
+This is the only module that imports the webauthn library, and it does so lazily because the import is slow.
+Passkeys are discoverable credentials (resident keys) and require user verification on the device, so a
+passkey counts as two factors.
 """
 
 from __future__ import annotations
@@ -22,23 +22,23 @@ if TYPE_CHECKING:
     from webauthn.helpers.structs import PublicKeyCredentialDescriptor
 
 LONGEST_ANSWER: Final = 16_384
-"""Characters of a browser's answer; real ones have about 1,000."""
+"""Maximum length of a browser's response in characters. Real responses have about 1,000."""
 _TIMEOUT: Final = 300_000
-"""Milliseconds that a browser gives its user; as long as the challenge lives."""
+"""Browser timeout in milliseconds, equal to the challenge's lifetime."""
 _RANDOM: Final = 32
 
 
-class NotAccepted(Exception):  # noqa: N818 - reads as what happened
-    """The answer is none to what was asked; the message says why, for whoever looks into it."""
+class NotAccepted(Exception):  # noqa: N818
+    """The WebAuthn response failed verification. The message gives the reason, for debugging."""
 
 
 class CounterWentBack(NotAccepted):
-    """The signature is right, but its counter is not newer: somebody may have a copy of the key."""
+    """The signature is valid but the counter did not increase, so the key may have been cloned."""
 
 
 @dataclass(frozen=True)
 class Place:
-    """Where passkeys are good for: ``id`` is the host name, ``origin`` what the browser signs."""
+    """A WebAuthn relying party. ``id`` is the host name and ``origin`` is the origin that browsers sign."""
 
     id: str
     origin: str
@@ -47,7 +47,7 @@ class Place:
 
 @dataclass(frozen=True)
 class Descriptor:
-    """A passkey as a browser is told of it: its id (base64url), and how it is reached (``usb``)."""
+    """A credential's base64url ID and its transports, such as ``usb``."""
 
     credential_id: str
     transports: tuple[str, ...] = ()
@@ -55,7 +55,7 @@ class Descriptor:
 
 @dataclass(frozen=True)
 class Made:
-    """A new passkey: what is kept of it."""
+    """The data to store for a newly registered passkey."""
 
     credential_id: str
     public_key: bytes
@@ -66,7 +66,7 @@ class Made:
 
 @dataclass(frozen=True)
 class Used:
-    """A passkey that was just used."""
+    """A passkey's state after a verified assertion."""
 
     sign_count: int
     backed_up: bool
@@ -74,7 +74,7 @@ class Used:
 
 @dataclass(frozen=True)
 class Claim:
-    """What an answer says of itself, before anything is believed."""
+    """Fields read from a WebAuthn response before it is verified."""
 
     credential_id: str
     challenge: bytes
@@ -82,9 +82,10 @@ class Claim:
 
 
 def place(base_url: str, name: str) -> Place | None:
-    """The place of an installation at *base_url*; None where browsers allow no passkeys there.
+    """Return the relying party for *base_url*, or None if browsers do not allow passkeys there.
 
-    An address in numbers is no host name (WebAuthn §5.1.3), and only HTTPS and ``localhost`` are secure.
+    An IP address is not a valid relying party ID (WebAuthn §5.1.3), and only HTTPS and ``localhost`` are
+    secure contexts.
     """
     parts = urlsplit(base_url)
     host = parts.hostname or ""
@@ -99,37 +100,37 @@ def place(base_url: str, name: str) -> Place | None:
 
 
 def new_handle() -> str:
-    """By what a passkey names its person: 256 random bits that say nothing of anybody (WebAuthn §14.6.1)."""
+    """Return a user handle of 256 random bits, which contains no personal data (WebAuthn §14.6.1)."""
     return _text(secrets.token_bytes(_RANDOM))
 
 
 def new_challenge(permission: str, about: str) -> bytes:
-    """32 random bytes, then the SHA-256 of what is proved for: so the signature covers the very act."""
+    """Return 32 random bytes followed by the purpose digest, so that the signature covers the action."""
     return secrets.token_bytes(_RANDOM) + purpose_digest(permission, about)
 
 
 def challenge_text(challenge: bytes) -> str:
-    """*challenge* in base64url, as browsers and the table of challenges know it."""
+    """Encode *challenge* as base64url, the form used by browsers and the challenge table."""
     return _text(challenge)
 
 
 def purpose_digest(permission: str, about: str) -> bytes:
-    """The SHA-256 of what a proof is for; the two cannot run into each other."""
+    """Return the SHA-256 of a permission and its target. A length prefix keeps the two unambiguous."""
     return sha256(f"{len(permission)}:{permission}\n{about}".encode()).digest()
 
 
 def is_for(challenge: bytes, permission: str, about: str) -> bool:
-    """Whether *challenge* was made for just this."""
+    """Return whether *challenge* was created for this permission and target."""
     return challenge[_RANDOM:] == purpose_digest(permission, about)
 
 
-# --- making one -----------------------------------------------------------------------------------------
+# --- Registration ---
 
 
 def options_for_making(
     at: Place, challenge: bytes, *, handle: str, account: str, name: str, known: Iterable[Descriptor] = ()
 ) -> str:
-    """What ``navigator.credentials.create`` is given, as JSON. *known* are not made a second time."""
+    """Return JSON options for ``navigator.credentials.create``, excluding the credentials in *known*."""
     import webauthn
     from webauthn.helpers.structs import (
         AttestationConveyancePreference,
@@ -158,15 +159,15 @@ def options_for_making(
 
 
 def made(at: Place, challenge: bytes, answer: str) -> Made:
-    """The passkey that *answer* tells of. Raises `NotAccepted`."""
+    """Verify a registration response and return the new passkey. Raises `PasskeyError`."""
     import webauthn
     from webauthn.helpers.exceptions import WebAuthnException
     from webauthn.helpers.structs import AuthenticatorTransport
 
-    given = _parsed(answer)
+    credential = _parsed(answer)
     try:
         verified = webauthn.verify_registration_response(
-            credential=given,
+            credential=credential,
             expected_challenge=challenge,
             expected_rp_id=at.id,
             expected_origin=at.origin,
@@ -174,10 +175,14 @@ def made(at: Place, challenge: bytes, answer: str) -> Made:
         )
     except (WebAuthnException, ValueError, KeyError, TypeError, AttributeError) as error:
         raise NotAccepted(str(error)) from error
-    response = given["response"]
-    said = response.get("transports") if isinstance(response, dict) else None
-    known = [one.value for one in AuthenticatorTransport]
-    transports = tuple(one for one in said if one in known) if isinstance(said, list) else ()
+    response = credential["response"]
+    reported = response.get("transports") if isinstance(response, dict) else None
+    supported = [transport.value for transport in AuthenticatorTransport]
+    transports = (
+        tuple(transport for transport in reported if transport in supported)
+        if isinstance(reported, list)
+        else ()
+    )
     return Made(
         _text(verified.credential_id),
         verified.credential_public_key,
@@ -187,11 +192,14 @@ def made(at: Place, challenge: bytes, answer: str) -> Made:
     )
 
 
-# --- using one ------------------------------------------------------------------------------------------
+# --- Authentication ---
 
 
 def options_for_using(at: Place, challenge: bytes, known: Sequence[Descriptor] = ()) -> str:
-    """What ``navigator.credentials.get`` is given, as JSON; without *known* the browser finds them itself."""
+    """Return JSON options for ``navigator.credentials.get``.
+
+    If *known* is empty, the browser offers its discoverable credentials.
+    """
     import webauthn
     from webauthn.helpers.structs import UserVerificationRequirement
 
@@ -207,23 +215,23 @@ def options_for_using(at: Place, challenge: bytes, known: Sequence[Descriptor] =
 
 
 def claim(answer: str) -> Claim:
-    """Which passkey and which challenge *answer* is about. Raises `NotAccepted` where it cannot be read."""
-    given = _parsed(answer)
+    """Read the credential ID, challenge and user handle from *answer*. Raises `PasskeyError` if malformed."""
+    credential = _parsed(answer)
     try:
-        response = given["response"]
-        client = json_of(_bytes(response["clientDataJSON"]))
-        challenge = _bytes(client["challenge"])
+        response = credential["response"]
+        client_data = json_of(_bytes(response["clientDataJSON"]))
+        challenge = _bytes(client_data["challenge"])
         handle = response.get("userHandle")
-        return Claim(str(given["id"]), challenge, str(handle) if handle else None)
+        return Claim(str(credential["id"]), challenge, str(handle) if handle else None)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise NotAccepted("it cannot be read") from error
 
 
 def used(at: Place, challenge: bytes, answer: str, *, public_key: bytes, sign_count: int) -> Used:
-    """That *answer* was signed by the passkey of *public_key* for *challenge*, its holder verified.
+    """Verify that *answer* signs *challenge* with *public_key* and that the user was verified.
 
-    Raises `NotAccepted`; `CounterWentBack` where all is right but the counter (WebAuthn §7.2, step 22).
-    The counter is looked at last: otherwise anybody could make the portal cry wolf.
+    Raises `PasskeyError`, or `SignCountError` if only the counter is wrong (WebAuthn §7.2, step 22). The
+    counter is checked last; otherwise anyone could trigger a false warning about a cloned key.
     """
     import webauthn
     from webauthn.helpers.exceptions import WebAuthnException
@@ -249,12 +257,12 @@ def _parsed(answer: str) -> dict[str, Any]:
     if len(answer) > LONGEST_ANSWER:
         raise NotAccepted("it is too long")
     try:
-        given = json_of(answer)
+        credential = json_of(answer)
     except ValueError as error:
         raise NotAccepted("it is no JSON") from error
-    if not isinstance(given, dict):
+    if not isinstance(credential, dict):
         raise NotAccepted("it is no object")
-    return given
+    return credential
 
 
 def _descriptors(known: Iterable[Descriptor]) -> list[PublicKeyCredentialDescriptor]:
@@ -262,17 +270,20 @@ def _descriptors(known: Iterable[Descriptor]) -> list[PublicKeyCredentialDescrip
 
     return [
         PublicKeyCredentialDescriptor(
-            id=_bytes(one.credential_id),
-            transports=[way for way in AuthenticatorTransport if way.value in one.transports] or None,
+            id=_bytes(descriptor.credential_id),
+            transports=[
+                transport for transport in AuthenticatorTransport if transport.value in descriptor.transports
+            ]
+            or None,
         )
-        for one in known
+        for descriptor in known
     ]
 
 
 def _text(data: bytes) -> str:
-    """*data* in base64url without padding (RFC 7515 §2), as WebAuthn writes bytes."""
+    """Encode *data* as unpadded base64url (RFC 7515 §2), as WebAuthn requires."""
     return urlsafe_b64encode(data).rstrip(b"=").decode()
 
 
 def _bytes(text: str) -> bytes:
-    return urlsafe_b64decode(f"{text}===")  # more padding than is due does no harm
+    return urlsafe_b64decode(f"{text}===")  # Excess padding is ignored.

@@ -1,8 +1,8 @@
-"""With what people prove who they are, besides the password: passkeys, an authenticator app, recovery codes.
+"""Enrol and remove second factors: passkeys, an authenticator app (TOTP) and recovery codes.
 
-Use cases. Every change needs a proof of identity of its own, is told to the person by mail, and is in the
-log; where a factor is removed, the person's other browsers are signed out. Codes by e-mail are no factor:
-whoever reads the mail resets the password too (NIST SP 800-63B-4 §3.1.3.1).
+Adding or removing a factor requires step-up authentication, is logged, and is reported to the user by email.
+Removing one also revokes the user's other sessions. Emailed codes are not offered as a factor, because anyone
+who can read the mailbox can also reset the password (NIST SP 800-63B-4 §3.1.3.1).
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ from portal.identity.sessions import SessionGrant, renew, revoke
 from portal.notifications import mailer, outbox
 
 NEW_PASSKEY: Final = "passkey-new"
-"""The kind of challenge with which a passkey is made."""
+"""Challenge kind for passkey registration."""
 CEREMONY: Final = timedelta(minutes=5)
-"""How long a passkey's challenge lives."""
+"""Lifetime of a WebAuthn challenge."""
 SET_UP: Final = timedelta(minutes=30)
-"""How long the page with a new secret may stay open before it is sent."""
+"""How long the user has to submit the page that shows a new TOTP secret."""
 _TOTP: Final = "totp"
 _OFFER: Final = "totp-offer"
 MOST_PASSKEYS: Final = 20
@@ -42,7 +42,7 @@ MOST_PASSKEYS: Final = 20
 
 @dataclass(frozen=True)
 class PasskeyView:
-    """A passkey in use. ``backed_up``: it is kept beyond one device, for example in a password manager."""
+    """An active passkey. ``backed_up`` means it is synced beyond one device, e.g. to a password manager."""
 
     id: str
     name: str
@@ -53,7 +53,7 @@ class PasskeyView:
 
 @dataclass(frozen=True)
 class Factors:
-    """What a person has. ``app_since``: when the authenticator app was set up, None without one."""
+    """A person's authentication factors. ``app_since`` is when TOTP was set up, or None."""
 
     passkeys: tuple[PasskeyView, ...]
     app_since: datetime | None
@@ -64,15 +64,15 @@ class Factors:
 
     @property
     def has_second(self) -> bool:
-        """Whether there is a second factor; recovery codes alone are none."""
+        """Whether the person has a second factor. Recovery codes alone do not count."""
         return bool(self.passkeys) or self.app_since is not None
 
 
 @dataclass(frozen=True)
 class Offer:
-    """A secret and recovery codes on a page that nobody has confirmed yet. Nothing of it is stored.
+    """A TOTP secret and recovery codes that are shown to the user, but not yet confirmed or stored.
 
-    ``sealed`` is the whole, encrypted for this installation and this person, for a hidden field.
+    ``sealed`` holds both for a hidden form field, encrypted for this installation and person.
     """
 
     secret: str
@@ -81,27 +81,27 @@ class Offer:
 
 
 def here() -> passkeys.Place | None:
-    """Where passkeys of this installation are good for; None where browsers allow none."""
+    """Return this installation's WebAuthn relying party, or None if its URL does not allow passkeys."""
     return passkeys.place(mailer.current().base_url, "Rensho")
 
 
 def about_factors(person_id: str) -> str:
-    """What the proof for a change of a person's factors is bound to."""
+    """Return the step-up binding for changes to a person's factors."""
     return step_up_binding(person_id)
 
 
-# --- what there is ------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def live_passkeys(session: Session, person_id: str) -> list[Passkey]:
-    """The rows of a person's passkeys in use, oldest first (for this room)."""
+    """Return a person's active passkey rows, oldest first. Private to this package."""
     query = sa.select(Passkey).where(Passkey.person_id == person_id, Passkey.revoked_at.is_(None))
     return list(session.scalars(query.order_by(Passkey.id)))
 
 
 @db.cached_query
 def enrolled_factors(session: Session, person_id: str) -> Factors:
-    """What the person has."""
+    """Return the factors that the person has enrolled."""
     person, app = session.get_one(Person, person_id), session.get(Totp, person_id)
     left = session.scalar(
         sa.select(sa.func.count())
@@ -110,8 +110,8 @@ def enrolled_factors(session: Session, person_id: str) -> Factors:
     )
     return Factors(
         passkeys=tuple(
-            PasskeyView(one.id, one.name, one.created_at, one.last_used_at, one.backed_up)
-            for one in live_passkeys(session, person_id)
+            PasskeyView(passkey.id, passkey.name, passkey.created_at, passkey.last_used_at, passkey.backed_up)
+            for passkey in live_passkeys(session, person_id)
         ),
         app_since=app.created_at if app else None,
         app_used_at=app.last_used_at if app else None,
@@ -122,24 +122,24 @@ def enrolled_factors(session: Session, person_id: str) -> Factors:
 
 
 def factors_held(session: Session, act: Actor) -> Factors:
-    """What the acting person has."""
+    """Return the actor's enrolled factors."""
     return enrolled_factors(session, current_person(act))
 
 
 def _descriptors(rows: Sequence[Passkey]) -> list[passkeys.Descriptor]:
-    return [passkeys.Descriptor(one.credential_id, tuple(one.transports)) for one in rows]
+    return [passkeys.Descriptor(row.credential_id, tuple(row.transports)) for row in rows]
 
 
 def descriptors(session: Session, person_id: str) -> list[passkeys.Descriptor]:
-    """A person's passkeys as a browser is told of them."""
+    """Return the WebAuthn credential descriptors of a person's passkeys."""
     return _descriptors(live_passkeys(session, person_id))
 
 
-# --- telling ------------------------------------------------------------------------------------------
+# --- Notifications ---
 
 
 def tell(session: Session, act: Actor, *, person_id: str, what: str, name: str = "", left: int = 0) -> None:
-    """Write to the person what happened to their sign-in (``templates/mail/identity/factor.txt``)."""
+    """Email the person about an event involving their factors (``templates/mail/identity/factor.txt``)."""
     person = session.get_one(Person, person_id)
     outbox.add(
         session,
@@ -152,14 +152,14 @@ def tell(session: Session, act: Actor, *, person_id: str, what: str, name: str =
     )
 
 
-# --- an authenticator app -----------------------------------------------------------------------------
+# --- Authenticator app (TOTP) ---
 
 
 def offer(act: Actor, *, recovery: bool) -> Offer:
-    """A new secret for an app, with recovery codes if wanted, for a page. Stores nothing."""
+    """Generate a TOTP secret to display, with recovery codes if *recovery* is set. Stores nothing."""
     secret = totp.new_secret()
-    made = totp.new_recovery_codes() if recovery else ()
-    return _offer(current_person(act), secret, made)
+    codes = totp.new_recovery_codes() if recovery else ()
+    return _offer(current_person(act), secret, codes)
 
 
 def _offer(person_id: str, secret: str, recovery: tuple[str, ...]) -> Offer:
@@ -168,34 +168,36 @@ def _offer(person_id: str, secret: str, recovery: tuple[str, ...]) -> Offer:
 
 
 def offered(act: Actor, sealed: str) -> Offer | None:
-    """What `offer` gave to this person, at most half an hour ago; None for anything else."""
-    found = totp.unsealed(mailer.current().secret_key, _OFFER, sealed.encode(), valid_for=SET_UP)
-    if found is None or found["person"] != current_person(act):
+    """Decrypt an offer from `create_factor_offer`.
+
+    Return None if it is invalid, belongs to another person or is more than 30 minutes old.
+    """
+    payload = totp.unsealed(mailer.current().secret_key, _OFFER, sealed.encode(), valid_for=SET_UP)
+    if payload is None or payload["person"] != current_person(act):
         return None
-    recovery = found["recovery"]
+    recovery = payload["recovery"]
     assert isinstance(recovery, list)
-    return Offer(str(found["secret"]), tuple(map(str, recovery)), sealed)
+    return Offer(str(payload["secret"]), tuple(map(str, recovery)), sealed)
 
 
 def app_address(act: Actor, offer: Offer, account: str) -> str:
-    """What the square on the page says to the app."""
+    """Return the otpauth URI to encode in the QR code."""
     current_person(act)
     return totp.address(offer.secret, account, "Rensho")
 
 
 def _may_change(act: Actor) -> str:
-    """The acting person, proven for just this. Raises `ProofNeeded`."""
+    """Return the actor's person ID after checking step-up authentication. Raises `ProofNeeded`."""
     person_id = current_person(act)
     require_permission(act, Permission.factor_change, about=about_factors(person_id))
     return person_id
 
 
 def set_up_app(session: Session, act: Actor, *, token: str, offer: Offer, code: str) -> SessionGrant:
-    """Keep the offered secret, if *code* is one of it; an earlier app is replaced.
+    """Store the offered TOTP secret if *code* matches it, replacing any previous secret.
 
-    The session (of *token*) has the new factor from then on, and another token.
-
-    Raises `ValidationError` where the code is not that of now, `ProofNeeded`.
+    The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
+    the code is not current, or `ProofNeeded`.
     """
     person_id = _may_change(act)
     step = totp.accepted_step(offer.secret, code, act.at, 0)
@@ -211,7 +213,7 @@ def set_up_app(session: Session, act: Actor, *, token: str, offer: Offer, code: 
 
 
 def keep_app(session: Session, act: Actor, *, person_id: str, secret: str, step: int = 0) -> None:
-    """Let an app with *secret* be the person's. No page's use case: the caller has checked a code of it."""
+    """Store *secret* as the person's TOTP secret. The caller must have verified a code for it."""
     row = session.get(Totp, person_id, with_for_update=True) or Totp(person_id=person_id)
     row.secret = totp.sealed(mailer.current().secret_key, _TOTP, {"secret": secret})
     row.last_step, row.created_at, row.last_used_at = step, act.at, None
@@ -220,18 +222,20 @@ def keep_app(session: Session, act: Actor, *, person_id: str, secret: str, step:
 
 
 def secret_of(row: Totp) -> str | None:
-    """The secret of an app (for this room); None if the installation's secret has changed since."""
-    found = totp.unsealed(mailer.current().secret_key, _TOTP, row.secret)
-    return None if found is None else str(found["secret"])
+    """Decrypt a TOTP secret. Return None if the installation's key has changed. Private to this package."""
+    payload = totp.unsealed(mailer.current().secret_key, _TOTP, row.secret)
+    return None if payload is None else str(payload["secret"])
 
 
 def remove_app(session: Session, act: Actor, *, session_id: str, needed: bool) -> None:
-    """Take the authenticator app away. *needed*: whether the person has to keep a second factor.
+    """Remove the authenticator app. *needed* means that the person must keep a second factor.
 
-    Raises `Conflict` where that or a short password needs it, `NotFound`, `ProofNeeded`.
+    Raises `Conflict` if it is the last second factor and *needed* or a short password requires one. Also
+    raises `NotFound` or `ProofNeeded`.
     """
     person_id = _may_change(act)
-    db.lock(session, Person, person_id)  # two removals at once would each leave the other's factor
+    # Without the lock, two concurrent removals could delete the last two factors.
+    db.lock(session, Person, person_id)
     row = session.get(Totp, person_id)
     if row is None:
         raise NotFound
@@ -241,9 +245,9 @@ def remove_app(session: Session, act: Actor, *, session_id: str, needed: bool) -
     tell(session, act, person_id=person_id, what="app_removed")
 
 
-def _not_the_last(now: Factors, *, needed: bool) -> None:
-    """Refuse to remove the last second factor where it is needed."""
-    if len(now.passkeys) + (now.app_since is not None) > 1:
+def _not_the_last(factors: Factors, *, needed: bool) -> None:
+    """Raise `Conflict` if a second factor is required and only one is left."""
+    if len(factors.passkeys) + (factors.app_since is not None) > 1:
         return
     if needed:
         raise Conflict(
@@ -252,7 +256,7 @@ def _not_the_last(now: Factors, *, needed: bool) -> None:
                 "Add another passkey or an authenticator app before you remove this."
             )
         )
-    if now.password_short:
+    if factors.password_short:
         raise Conflict(
             msg("Your password is too short to be used alone. Choose a longer one before you remove this.")
         )
@@ -261,7 +265,7 @@ def _not_the_last(now: Factors, *, needed: bool) -> None:
 def _removed(
     session: Session, act: Actor, person_id: str, session_id: str, *, kind: str, subject: str
 ) -> None:
-    """What follows a removal: other browsers are signed out; recovery codes go with the last factor."""
+    """Log a removal and revoke other sessions. Delete the recovery codes if no second factor remains."""
     session.flush()
     if not enrolled_factors(session, person_id).has_second:
         session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
@@ -269,11 +273,11 @@ def _removed(
     log.append(session, act, "identity:factor:removed", subject, {"kind": kind})
 
 
-# --- recovery codes -----------------------------------------------------------------------------------
+# --- Recovery codes ---
 
 
 def keep_recovery_codes(session: Session, act: Actor, *, person_id: str, recovery: Sequence[str]) -> None:
-    """Keep the hashes of new codes; those made before are worth nothing. None given: they stay."""
+    """Replace the person's recovery codes, storing only hashes. Do nothing if *recovery* is empty."""
     if not recovery:
         return
     session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
@@ -284,40 +288,40 @@ def keep_recovery_codes(session: Session, act: Actor, *, person_id: str, recover
 
 
 def renew_recovery_codes(session: Session, act: Actor) -> Offer:
-    """Ten new recovery codes, shown this once; the old ones end. Raises `ProofNeeded`, `Conflict`."""
+    """Replace the recovery codes with ten new ones, shown only once. Raises `ProofNeeded` or `Conflict`."""
     person_id = _may_change(act)
     if not enrolled_factors(session, person_id).has_second:
         raise Conflict(msg("Recovery codes are for when a second factor is lost. Set one up first."))
-    made = totp.new_recovery_codes()
-    keep_recovery_codes(session, act, person_id=person_id, recovery=made)
+    codes = totp.new_recovery_codes()
+    keep_recovery_codes(session, act, person_id=person_id, recovery=codes)
     tell(session, act, person_id=person_id, what="codes_made")
-    return _offer(person_id, "", made)
+    return _offer(person_id, "", codes)
 
 
-# --- passkeys -----------------------------------------------------------------------------------------
+# --- Passkeys ---
 
 
 def passkey_name_problem(name: str) -> bool:
-    """Whether *name* is none for a passkey."""
+    """Return True if *name* is blank or longer than 100 characters."""
     return not 0 < len(name.strip()) <= 100
 
 
 def ask_for_new_passkey(session: Session, act: Actor, *, session_id: str) -> str:
-    """What the browser is given to make a passkey, as JSON; the challenge is this session's for 5 minutes.
+    """Return WebAuthn registration options as JSON. The challenge is valid in this session for 5 minutes.
 
-    Raises `Conflict` where passkeys are not possible, or there are too many.
+    Raises `Conflict` if passkeys are unavailable or the person has too many.
     """
-    person_id, at = current_person(act), here()
+    person_id, relying_party = current_person(act), here()
     person = session.get_one(Person, person_id)
-    known = live_passkeys(session, person_id)
-    if at is None:
+    existing = live_passkeys(session, person_id)
+    if relying_party is None:
         raise Conflict(no_passkeys_here())
-    if len(known) >= MOST_PASSKEYS:
+    if len(existing) >= MOST_PASSKEYS:
         raise Conflict(
             msg("There can be %(n)s passkeys. Remove one that you no longer use.", n=MOST_PASSKEYS)
         )
-    every = sa.select(Passkey.user_handle).where(Passkey.person_id == person_id).limit(1)
-    handle = session.scalar(every) or passkeys.new_handle()
+    handle_query = sa.select(Passkey.user_handle).where(Passkey.person_id == person_id).limit(1)
+    handle = session.scalar(handle_query) or passkeys.new_handle()
     challenge = passkeys.new_challenge(NEW_PASSKEY, person_id)
     challenges.issue(
         session,
@@ -330,12 +334,17 @@ def ask_for_new_passkey(session: Session, act: Actor, *, session_id: str) -> str
         token=passkeys.challenge_text(challenge),
     )
     return passkeys.options_for_making(
-        at, challenge, handle=handle, account=person.email, name=person.name, known=_descriptors(known)
+        relying_party,
+        challenge,
+        handle=handle,
+        account=person.email,
+        name=person.name,
+        known=_descriptors(existing),
     )
 
 
 def no_passkeys_here() -> LazyMessage:
-    """Why an installation has no passkeys."""
+    """Return the message that explains why passkeys are unavailable."""
     return msg(
         "Passkeys work only where the portal has a name of its own and is reached over HTTPS, or on "
         "localhost; not at an address in numbers. Use an authenticator app."
@@ -345,43 +354,42 @@ def no_passkeys_here() -> LazyMessage:
 def add_passkey(
     session: Session, act: Actor, *, token: str, answer: str, name: str, recovery: Sequence[str] = ()
 ) -> SessionGrant:
-    """Keep the passkey that the browser has just made, and *recovery* codes that were shown with it.
+    """Store a newly registered passkey and the *recovery* codes that were shown with it.
 
-    The session (of *token*) has the new factor from then on, and another token.
-
-    Raises `ValidationError` where the answer is none to a challenge of this session, `ProofNeeded`.
+    The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
+    *answer* does not match a challenge of this session, or `ProofNeeded`.
     """
-    person_id, at = _may_change(act), here()
-    refusal = ValidationError(
+    person_id, relying_party = _may_change(act), here()
+    rejection = ValidationError(
         [FieldError("new_passkey", msg("The passkey was not accepted. Try once more."))]
     )
-    if at is None:
+    if relying_party is None:
         raise Conflict(no_passkeys_here())
     try:
         challenge = passkeys.claim(answer).challenge
-        asked = challenges.take(
-            session, act, kind=NEW_PASSKEY, token=passkeys.challenge_text(challenge), refusal=refusal
+        issued = challenges.take(
+            session, act, kind=NEW_PASSKEY, token=passkeys.challenge_text(challenge), refusal=rejection
         )
-        made = passkeys.made(at, challenge, answer)
+        credential = passkeys.made(relying_party, challenge, answer)
     except passkeys.NotAccepted as error:
-        raise refusal from error
+        raise rejection from error
     name = name.strip()[:100] or "Passkey"
     factor = Factor(FactorKind.passkey, act.at, {"name": name})
-    entered = renew(session, act, token=token, factors=[factor])
-    if asked.person_id != person_id or asked.session_id != entered.session_id:
-        raise refusal
-    if session.scalar(sa.select(Passkey.id).where(Passkey.credential_id == made.credential_id)):
+    grant = renew(session, act, token=token, factors=[factor])
+    if issued.person_id != person_id or issued.session_id != grant.session_id:
+        raise rejection
+    if session.scalar(sa.select(Passkey.id).where(Passkey.credential_id == credential.credential_id)):
         raise ValidationError([FieldError("new_passkey", msg("This passkey is in use already."))])
     row = Passkey(
         id=new_id(),
         person_id=person_id,
-        user_handle=asked.data["handle"],
-        credential_id=made.credential_id,
-        public_key=made.public_key,
-        sign_count=made.sign_count,
+        user_handle=issued.data["handle"],
+        credential_id=credential.credential_id,
+        public_key=credential.public_key,
+        sign_count=credential.sign_count,
         name=name,
-        transports=list(made.transports),
-        backed_up=made.backed_up,
+        transports=list(credential.transports),
+        backed_up=credential.backed_up,
         created_at=act.at,
     )
     session.add(row)
@@ -389,7 +397,7 @@ def add_passkey(
     keep_recovery_codes(session, act, person_id=person_id, recovery=recovery)
     log.append(session, act, "identity:factor:added", row.id, {"kind": "passkey"})
     tell(session, act, person_id=person_id, what="passkey_added", name=row.name)
-    return entered
+    return grant
 
 
 def _own_passkey(session: Session, person_id: str, passkey_id: str) -> Passkey:
@@ -400,7 +408,10 @@ def _own_passkey(session: Session, person_id: str, passkey_id: str) -> Passkey:
 
 
 def rename_passkey(session: Session, act: Actor, *, passkey_id: str, name: str) -> None:
-    """Give a passkey another name; that lets nobody in: no proof is asked. Raises `ValidationError`, `NotFound`."""
+    """Rename a passkey. Raises `ValidationError` or `NotFound`.
+
+    A rename grants no access, so it needs no step-up authentication.
+    """
     row = _own_passkey(session, current_person(act), passkey_id)
     if passkey_name_problem(name):
         raise ValidationError([FieldError("name", msg("Give a name of at most %(n)s characters.", n=100))])
@@ -409,9 +420,10 @@ def rename_passkey(session: Session, act: Actor, *, passkey_id: str, name: str) 
 
 
 def remove_passkey(session: Session, act: Actor, *, passkey_id: str, session_id: str, needed: bool) -> None:
-    """Accept a passkey no more. *needed*: whether the person has to keep a second factor.
+    """Revoke a passkey. *needed* means that the person must keep a second factor.
 
-    Raises `Conflict` where that or a short password needs it, `NotFound`, `ProofNeeded`.
+    Raises `Conflict` if it is the last second factor and *needed* or a short password requires one. Also
+    raises `NotFound` or `ProofNeeded`.
     """
     person_id = _may_change(act)
     db.lock(session, Person, person_id)

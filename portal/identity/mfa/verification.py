@@ -1,7 +1,8 @@
-"""Is it they? What somebody gives to prove who they are, checked: a passkey, a code, a recovery code.
+"""Verify a second factor: a passkey, a TOTP code or a recovery code.
 
-Each attempt is counted in a transaction of its own before it is looked at, so that guesses sent all at once
-do not slip through, and a refused one stays counted. What can be used once is used up when it is accepted.
+Each attempt at a code is counted in its own transaction before it is checked, so concurrent guesses cannot
+exceed the rate limit and failed attempts stay counted. Single-use credentials are consumed when they are
+accepted.
 """
 
 from __future__ import annotations
@@ -24,12 +25,12 @@ from portal.identity.mfa import service as mfa
 from portal.identity.models import Passkey, Person, RecoveryCode, SignInSession, Totp
 
 PASSKEY: Final = "passkey"
-"""The kind of challenge that a passkey answers."""
+"""Challenge kind for passkey authentication."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What somebody gave to prove who they are; one of them is enough."""
+    """The credentials that a user submitted. One of them is enough."""
 
     password: str = ""
     code: str = ""
@@ -37,15 +38,16 @@ class Answer:
 
     @property
     def is_given(self) -> bool:
-        """Whether anything was given at all."""
+        """Whether any credential was submitted."""
         return bool(self.password or self.code or self.passkey)
 
 
 @dataclass(frozen=True)
 class Purpose:
-    """What an answer is for: a permission or a step of signing in, what it is about, and who is asked.
+    """What an authentication is bound to: a permission or sign-in step, a target, a person and a session.
 
-    *person_id* None: whoever holds the passkey. *session_id* None: nobody is signed in yet.
+    If ``person_id`` is None, the passkey identifies the user. If ``session_id`` is None, the user is not
+    signed in yet.
     """
 
     name: str
@@ -60,24 +62,27 @@ STRENGTHEN: Final = "strengthen"
 
 
 def _comes_from_where_they_did(session: Session, act: Actor, person_id: str) -> bool:
-    """Whether the person has signed in from this corner before; strangers are counted by account too."""
-    corner = rate_limits.network(act.address)
+    """Return whether the person has signed in from the request's subnet before.
+
+    Attempts from other subnets are also rate-limited per account.
+    """
+    subnet = rate_limits.network(act.address)
     addresses = session.scalars(
         sa.select(SignInSession.address).where(SignInSession.person_id == person_id).distinct()
     )
-    return any(rate_limits.network(one) == corner for one in addresses)
+    return any(rate_limits.network(address) == subnet for address in addresses)
 
 
 def check(act: Actor, answer: Answer, *, purpose: Purpose, recovery: bool = False) -> Factor:
-    """The factor that *answer* (a passkey or a code) is, for a person who is known. Own transactions.
+    """Verify a known person's passkey or code and return the factor. Runs its own transactions.
 
-    *recovery*: whether a recovery code is taken too. Raises `ValidationError`, `TooMany`.
+    Recovery codes are accepted only if *recovery* is set. Raises `ValidationError` or `RateLimitExceeded`.
     """
     if answer.passkey:
         return check_passkey(act, answer.passkey, purpose=purpose)[1]
     assert purpose.person_id is not None
-    known = db.read(_comes_from_where_they_did, act, person_id=purpose.person_id)
-    limits = rate_limits.limits("second-step", act, account=purpose.person_id, known=known)
+    is_familiar = db.read(_comes_from_where_they_did, act, person_id=purpose.person_id)
+    limits = rate_limits.limits("second-step", act, account=purpose.person_id, known=is_familiar)
     db.run(rate_limits.enter, act, limits=limits)
     if recovery and totp.recovery_key(answer.code) is not None:
         factor = db.run(_use_recovery_code, act, person_id=purpose.person_id, code=answer.code)
@@ -117,8 +122,8 @@ def _use_code(session: Session, act: Actor, *, person_id: str, code: str) -> Fac
 
 
 def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: str) -> Factor:
-    # In one statement: two browsers that give it at once cannot both have it.
-    found = session.scalars(
+    # A single UPDATE, so that concurrent requests cannot both use the code.
+    used_hash = session.scalars(
         sa.update(RecoveryCode)
         .where(
             RecoveryCode.code_hash == totp.recovery_key(code),
@@ -128,7 +133,7 @@ def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: st
         .values(used_at=act.at)
         .returning(RecoveryCode.code_hash)
     ).first()
-    if found is None:
+    if used_hash is None:
         raise _wrong_code()
     left = mfa.enrolled_factors(session, person_id).recovery_left
     log.append(session, act, "identity:recovery:used", new_id(), {"left": left})
@@ -136,16 +141,16 @@ def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: st
     return Factor(FactorKind.recovery, act.at)
 
 
-# --- passkeys -----------------------------------------------------------------------------------------
+# --- Passkeys ---
 
 
 def ask(session: Session, act: Actor, *, purpose: Purpose) -> str:
-    """What the browser is given to use a passkey, as JSON. Its challenge is for this purpose, for 5 minutes.
+    """Return WebAuthn request options as JSON, with a challenge valid for *purpose* for 5 minutes.
 
-    Raises `Conflict` where passkeys are not possible.
+    Raises `Conflict` if passkeys are unavailable.
     """
-    at = mfa.here()
-    if at is None:
+    relying_party = mfa.here()
+    if relying_party is None:
         raise Conflict(mfa.no_passkeys_here())
     challenge = passkeys.new_challenge(purpose.name, purpose.about)
     challenges.issue(
@@ -157,12 +162,15 @@ def ask(session: Session, act: Actor, *, purpose: Purpose) -> str:
         session_id=purpose.session_id,
         token=passkeys.challenge_text(challenge),
     )
-    known = mfa.descriptors(session, purpose.person_id) if purpose.person_id else []
-    return passkeys.options_for_using(at, challenge, known)
+    descriptors = mfa.descriptors(session, purpose.person_id) if purpose.person_id else []
+    return passkeys.options_for_using(relying_party, challenge, descriptors)
 
 
 def count_ask(act: Actor) -> None:
-    """Count that somebody asked for a challenge; each is a row. Own transaction. Raises `TooMany`."""
+    """Rate-limit requests for challenges, each of which adds a row.
+
+    Runs its own transaction. Raises `RateLimitExceeded`.
+    """
     db.run(rate_limits.enter, act, limits=rate_limits.limits("passkey", act))
 
 
@@ -177,31 +185,32 @@ def _refuse() -> NoReturn:
 
 
 def check_passkey(act: Actor, answer: str, *, purpose: Purpose) -> tuple[str, Factor]:
-    """Whose passkey gave *answer* for just this purpose, and the factor. Runs its own transactions.
+    """Verify a passkey assertion for *purpose* and return the owner's ID and the factor.
 
-    The challenge is used up first, whatever comes of it. Raises `ValidationError`.
+    Runs its own transactions. The challenge is consumed first, even if verification then fails. Raises
+    `ValidationError`.
     """
     try:
         claim = passkeys.claim(answer)
     except passkeys.NotAccepted:
         _refuse()
-    asked = db.run(_take, act, challenge=claim.challenge)
-    fits = (
-        asked is not None
-        and asked.person_id == purpose.person_id
-        and asked.session_id == purpose.session_id
+    challenge = db.run(_take, act, challenge=claim.challenge)
+    matches_purpose = (
+        challenge is not None
+        and challenge.person_id == purpose.person_id
+        and challenge.session_id == purpose.session_id
         and passkeys.is_for(claim.challenge, purpose.name, purpose.about)
     )
-    if not fits:
+    if not matches_purpose:
         _refuse()
     try:
-        found = db.run(_use_passkey, act, claim=claim, answer=answer, person_id=purpose.person_id)
+        result = db.run(_use_passkey, act, claim=claim, answer=answer, person_id=purpose.person_id)
     except passkeys.CounterWentBack:
         db.run(_warn, act, credential_id=claim.credential_id)
         _refuse()
     except passkeys.NotAccepted:
         _refuse()
-    return found
+    return result
 
 
 def _take(session: Session, act: Actor, *, challenge: bytes) -> challenges.Asked | None:
@@ -224,22 +233,24 @@ def _use_passkey(
         Passkey.credential_id == claim.credential_id, Passkey.revoked_at.is_(None)
     )
     row = session.scalars(query.with_for_update().execution_options(populate_existing=True)).first()
-    at = mfa.here()
-    if row is None or at is None or (person_id is not None and row.person_id != person_id):
+    relying_party = mfa.here()
+    if row is None or relying_party is None or (person_id is not None and row.person_id != person_id):
         raise passkeys.NotAccepted("there is no such passkey")
-    # Who is found by the passkey alone must be named by it too (WebAuthn §7.2, step 6).
+    # If the passkey alone identifies the user, the user handle is required (WebAuthn §7.2, step 6).
     if claim.user_handle != row.user_handle and (claim.user_handle is not None or person_id is None):
         raise passkeys.NotAccepted("it names somebody else")
     if session.get_one(Person, row.person_id).disabled_at is not None:
         raise passkeys.NotAccepted("the person is disabled")
-    used = passkeys.used(at, claim.challenge, answer, public_key=row.public_key, sign_count=row.sign_count)
-    row.sign_count, row.backed_up, row.last_used_at = used.sign_count, used.backed_up, act.at
+    assertion = passkeys.used(
+        relying_party, claim.challenge, answer, public_key=row.public_key, sign_count=row.sign_count
+    )
+    row.sign_count, row.backed_up, row.last_used_at = assertion.sign_count, assertion.backed_up, act.at
     session.flush()
     return row.person_id, Factor(FactorKind.passkey, act.at, {"name": row.name})
 
 
 def _warn(session: Session, act: Actor, *, credential_id: str) -> None:
-    """Tell the person that there may be a copy of the passkey."""
+    """Warn the owner that the passkey may have been cloned."""
     row = session.scalars(sa.select(Passkey).where(Passkey.credential_id == credential_id)).one()
     log.append(session, act, "identity:passkey:doubted", row.id, {})
     mfa.tell(session, act, person_id=row.person_id, what="passkey_doubted", name=row.name)

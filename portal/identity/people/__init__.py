@@ -1,1 +1,1 @@
-"""Person records, passwords, account activity."""
+"""Person records, passwords and account activity."""

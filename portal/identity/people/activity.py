@@ -1,9 +1,8 @@
-"""What happened with an account, for its owner's eyes: sign-ins, failures, changes.
+"""Account activity history, shown to the owner: sign-ins, failed attempts and changes.
 
-Not from the log, which holds no personal data. Failed sign-ins are written for every address that was
-tried, with an account or without, by a hash: writing only those of accounts would tell, by the time it
-takes, which addresses have one. Kept as long as the association chooses; what was
-tried on no account, for a day.
+This is separate from the audit log, which holds no personal data. Failed sign-ins are recorded under a hash
+of the email address whether or not it has an account; otherwise timing would reveal which addresses do. The
+association sets the retention period. Attempts on unknown addresses are retained for one day.
 """
 
 from __future__ import annotations
@@ -27,21 +26,21 @@ from portal.identity.people.service import current_person
 from portal.identity.people.user_agents import device, device_key
 
 FAMILIAR: Final = timedelta(days=90)
-"""For how long at most a place from which somebody signed in is no news to them."""
+"""Maximum time for which a subnet or browser counts as familiar after a sign-in."""
 KEPT_OF_NOBODY: Final = timedelta(days=1)
 SHOWN: Final = 200
-"""Events on the page."""
+"""Maximum number of events shown on the page."""
 
 
 class EventKind(StrEnum):
-    """What happened."""
+    """The type of an account event."""
 
     signed_in = "signed_in"
     failed = "failed"
     second_failed = "second_failed"
-    password_changed = "password_changed"  # noqa: S105 - what happened
+    password_changed = "password_changed"  # noqa: S105 - not a password
     reset_asked = "reset_asked"
-    password_reset = "password_reset"  # noqa: S105 - what happened
+    password_reset = "password_reset"  # noqa: S105 - not a password
     email_asked = "email_asked"
     email_changed = "email_changed"
     sessions_ended = "sessions_ended"
@@ -55,7 +54,7 @@ class EventKind(StrEnum):
 
 @dataclass(frozen=True)
 class EventView:
-    """One event; address and browser are None where somebody else acted."""
+    """An account event. The IP address and device are None if someone other than the owner acted."""
 
     kind: EventKind
     at: datetime
@@ -65,12 +64,12 @@ class EventView:
 
 
 def subject_of(email: str) -> str:
-    """The hash by which an address that was tried is kept, whoever's it is."""
+    """Return the hash under which failed sign-ins for an email address are stored."""
     return sha256(b"rensho/tried/1\n" + address_key(email).encode()).hexdigest()
 
 
 def note(session: Session, act: Actor, person_id: str, kind: EventKind) -> None:
-    """Write down what *act* did with an account. Where from is kept only if it was the person's own act."""
+    """Record an account event. The IP address and user agent are omitted if someone else acted."""
     by_other = act.person_id not in {None, person_id} or "system" in act.roles
     session.add(
         AccountEvent(
@@ -88,7 +87,7 @@ def note(session: Session, act: Actor, person_id: str, kind: EventKind) -> None:
 
 
 def failed(session: Session, act: Actor, *, email: str) -> None:
-    """Write down that somebody failed to sign in with this address, which need not have an account."""
+    """Record a failed sign-in for an email address, whether or not it has an account."""
     session.add(
         AccountEvent(
             id=new_id(),
@@ -105,7 +104,7 @@ def failed(session: Session, act: Actor, *, email: str) -> None:
 
 
 def account_events(session: Session, act: Actor) -> tuple[EventView, ...]:
-    """What happened with one's own account, as far as it is kept, the newest first; at most `SHOWN`."""
+    """Return the actor's account events, newest first, up to `MAX_EVENTS_SHOWN`."""
     person = session.get_one(Person, current_person(act))
     rows = session.scalars(
         sa.select(AccountEvent)
@@ -128,7 +127,11 @@ def account_events(session: Session, act: Actor) -> tuple[EventView, ...]:
 def taken_back_since(
     person_id: sa.SQLColumnExpression[str | None], since: sa.SQLColumnExpression[datetime]
 ) -> sa.Exists:
-    """Whether what shuts an intruder out was done with the account; while that is kept. For other rooms."""
+    """Return an EXISTS clause for whether the account has been secured against an intruder since *since*.
+
+    A password reset, a second-factor reset or disabling the account counts, for as long as the event is
+    retained.
+    """
     kinds = (EventKind.password_reset, EventKind.disabled, EventKind.factors_forgotten)
     return sa.exists().where(
         AccountEvent.person_id == person_id, AccountEvent.kind.in_(kinds), AccountEvent.at >= since
@@ -136,7 +139,7 @@ def taken_back_since(
 
 
 def _sign_ins(session: Session, act: Actor, person_id: str) -> list[tuple[str, str]]:
-    """Corner and browser of every sign-in that is still known."""
+    """Return the subnet and browser of each recent sign-in."""
     rows = session.execute(
         sa.select(AccountEvent.address, AccountEvent.user_agent).where(
             AccountEvent.person_id == person_id,
@@ -149,31 +152,36 @@ def _sign_ins(session: Session, act: Actor, person_id: str) -> list[tuple[str, s
 
 
 def is_new_place(session: Session, act: Actor, person_id: str) -> bool:
-    """Whether nobody has signed in as this person from this corner or with this kind of browser before.
+    """Return whether the request's subnet or browser type is new for this person.
 
-    The very first sign-in is new nowhere. Asked before the sign-in itself is noted.
+    Returns False for a first sign-in. Call this before recording the sign-in.
     """
-    before = _sign_ins(session, act, person_id)
-    corners, browsers = {corner for corner, _ in before}, {browser for _, browser in before}
-    here = rate_limits.network(act.address)
-    return bool(before) and (here not in corners or device_key(act.user_agent) not in browsers)
+    sign_ins = _sign_ins(session, act, person_id)
+    subnets, browsers = {subnet for subnet, _ in sign_ins}, {browser for _, browser in sign_ins}
+    current_subnet = rate_limits.network(act.address)
+    return bool(sign_ins) and (current_subnet not in subnets or device_key(act.user_agent) not in browsers)
 
 
 def sweep(session: Session, act: Actor, *, kept: timedelta) -> int:
-    """Forget what is older than it is *kept*; how many events of accounts. Called once an hour."""
+    """Delete events older than *kept* and return their count. Runs hourly.
+
+    Failed sign-ins for unknown addresses are deleted after a day and are not counted.
+    """
     addresses = sa.select(Person.email)
-    known = {subject_of(email) for email in session.scalars(addresses)}
-    past = sa.delete(AccountEvent).where(AccountEvent.at < act.at - kept).returning(AccountEvent.id)
-    forgotten = len(session.scalars(past).all())
-    tried = sa.select(AccountEvent.subject).where(
+    account_hashes = {subject_of(email) for email in session.scalars(addresses)}
+    delete_expired = sa.delete(AccountEvent).where(AccountEvent.at < act.at - kept).returning(AccountEvent.id)
+    deleted = len(session.scalars(delete_expired).all())
+    attempted = sa.select(AccountEvent.subject).where(
         AccountEvent.subject.is_not(None), AccountEvent.at < act.at - KEPT_OF_NOBODY
     )
-    nobody = sorted({subject for subject in session.scalars(tried.distinct()) if subject} - known)
-    for begin in range(0, len(nobody), 500):
-        some = nobody[begin : begin + 500]
+    unknown_hashes = sorted(
+        {subject for subject in session.scalars(attempted.distinct()) if subject} - account_hashes
+    )
+    for start in range(0, len(unknown_hashes), 500):
+        batch = unknown_hashes[start : start + 500]
         session.execute(
             sa.delete(AccountEvent).where(
-                AccountEvent.subject.in_(some), AccountEvent.at < act.at - KEPT_OF_NOBODY
+                AccountEvent.subject.in_(batch), AccountEvent.at < act.at - KEPT_OF_NOBODY
             )
         )
-    return forgotten
+    return deleted

@@ -1,4 +1,4 @@
-"""E-mail addresses: when one is written rightly, and when two are the same. Pure."""
+"""Validate, normalize and compare email addresses."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 
 def address_key(text: str) -> str:
-    """How addresses are compared: NFKC, casefolded, trimmed, so that one mailbox has one account.
+    """Return an email address's comparison key (NFKC, casefolded, trimmed), so a mailbox has one account.
 
-    Casefolding can undo the normal form, so it is normalised once more (Unicode 15, D145).
+    Casefolding can undo normalization, so NFKC is applied again (Unicode 15, D145).
     """
     folded = unicodedata.normalize("NFKC", text).casefold()
     return unicodedata.normalize("NFKC", folded).strip()
 
 
 def address_problem(text: str) -> LazyMessage | None:
-    """What is wrong with an address as typed, or None. Nothing is looked up."""
+    """Return an error message for an invalid email address, or None. Makes no DNS lookup."""
     try:
         validate_email(text.strip(), check_deliverability=False)
     except EmailNotValidError:
@@ -28,32 +28,33 @@ def address_problem(text: str) -> LazyMessage | None:
 
 
 def domain_key(text: str) -> str | None:
-    """A mail domain as domains are compared (A-labels, small letters); None if it is none."""
+    """Return a mail domain's comparison key (lowercase A-labels), or None if it is invalid."""
     try:
-        found = validate_email(f"x@{text.strip().rstrip('.')}", check_deliverability=False)
+        parsed = validate_email(f"x@{text.strip().rstrip('.')}", check_deliverability=False)
     except EmailNotValidError:
         return None
-    return str(found.ascii_domain).lower()
+    return str(parsed.ascii_domain).lower()
 
 
 def domain_of(address: str) -> str | None:
-    """The domain of an address that a machine gave, as `domain_key`; None where it is not written plainly.
+    """Return the `domain_key` of an address from an identity provider, or None if it is not canonical.
 
-    A domain that only becomes another one by being normalised (full-width letters, for example) is no domain
-    here: whoever can have such an address must not get in as somebody of the domain that it looks like.
+    A domain that changes under normalization, such as one with full-width letters, is rejected. Otherwise its
+    owner could impersonate users of the domain that it resembles.
     """
-    given = address.rpartition("@")[2].lower()
+    raw_domain = address.rpartition("@")[2].lower()
     try:
-        found = validate_email(address, check_deliverability=False)
+        parsed = validate_email(address, check_deliverability=False)
     except EmailNotValidError:
         return None
-    return str(found.ascii_domain).lower() if given in {found.ascii_domain, found.domain} else None
+    return str(parsed.ascii_domain).lower() if raw_domain in {parsed.ascii_domain, parsed.domain} else None
 
 
 def same_mailbox(one: str, other: str) -> bool:
-    """Whether two addresses are one mailbox for certain: ASCII but for case, or letter by letter.
+    """Return whether two addresses are identical, ignoring case only if both are ASCII.
 
-    Narrower than `address_key`, which joins what a person might type in several ways: here a machine claims.
+    This is stricter than `address_key`, which tolerates typing variations. Use it for addresses asserted by
+    an identity provider.
     """
     if one.isascii() and other.isascii():
         return one.lower() == other.lower()

@@ -1,6 +1,7 @@
-"""Mail to a person about their own account, so that what they did not do themselves is noticed.
+"""Security notification emails, which help users notice changes that they did not make.
 
-Always to the address of the account, in the person's language, in the transaction of what it tells of.
+Messages go to the account's address by default, use the person's language, and are queued in the same
+transaction as the event.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ def tell(
     secret: Mapping[str, str] | None = None,
     **context: Any,
 ) -> None:
-    """Queue ``identity/<template>`` for *person*; *to* is another address than that of the account."""
+    """Queue the email ``identity/<template>`` for *person*. *to* overrides the account's address."""
     outbox.add(
         session,
         act,
@@ -41,15 +42,15 @@ def tell(
 
 
 def place(act: Actor, language: str) -> dict[str, Any]:
-    """Where an act came from, for a mail: the browser in words, and the network address."""
+    """Return the template context for a request's origin: a browser description and the IP address."""
     return {"device": device(act.user_agent).render(language), "address": act.address or "–"}
 
 
 def new_place(session: Session, act: Actor, person: Person) -> None:
-    """Somebody signed in as *person* from where, or with what, nobody did before."""
+    """Notify *person* of a sign-in from an unfamiliar subnet or browser."""
     tell(session, act, person, "signed_in", **place(act, person.language))
 
 
 def password_changed(session: Session, act: Actor, person: Person, *, by_reset: bool) -> None:
-    """The password is another one now."""
+    """Notify *person* that their password was changed."""
     tell(session, act, person, "password_changed", by_reset=by_reset, **place(act, person.language))

@@ -1,7 +1,8 @@
-"""Passwords: which are good enough, and how they are kept. Pure, apart from the clock they burn.
+"""Password policy and hashing.
 
-Rules after NIST SP 800-63B-4 §3.1.1 and OWASP ASVS 5.0 V6.2: length and a blocklist, no composition
-rules, no forced change, every character allowed. Kept as argon2id, 19 MiB, 2 passes, 1 lane (OWASP).
+The policy follows NIST SP 800-63B-4 §3.1.1 and OWASP ASVS 5.0 V6.2: a minimum length and a blocklist, no
+composition rules, no forced changes, and all characters allowed. Hashes use argon2id with 19 MiB, 2 passes
+and 1 lane (OWASP).
 """
 
 from __future__ import annotations
@@ -19,11 +20,11 @@ from argon2.exceptions import InvalidHashError, VerificationError
 from portal.core.i18n.messages import LazyMessage, msg
 
 SHORTEST: Final = 15
-"""Characters of a password that is the only factor."""
+"""Minimum length in characters of a password that is the only factor."""
 SHORTEST_BESIDE: Final = 8
-"""Characters of a password that is used with a second factor only (SP 800-63B-4 §3.1.1.2)."""
+"""Minimum length in characters of a password used with a second factor (SP 800-63B-4 §3.1.1.2)."""
 LONGEST: Final = 1024
-"""Beyond this, hashing the input itself would be work for an attacker to give us."""
+"""Maximum length, which prevents denial of service by hashing very long input."""
 
 _hasher: Final = PasswordHasher(time_cost=2, memory_cost=19 * 1024, parallelism=1)
 
@@ -38,35 +39,38 @@ _COMMON: Final = (
     "october november december spring summer autumn winter"
 )
 COMMON: Final = frozenset(_COMMON.split())
-"""Words that passwords are made of when nobody thinks: the common ones, and those of this place."""
+"""Blocklist of common password words and of words specific to this application."""
 
 _LEET: Final = str.maketrans({"0": "o", "1": "l", "3": "e", "4": "a", "5": "s", "7": "t", "@": "a", "$": "s"})
-"""How letters are commonly written as signs: p@ssw0rd."""
+"""Common symbol-for-letter substitutions, as in p@ssw0rd."""
 
 
 def normalised(password: str) -> str:
-    """NFKC, so that the same password typed on another keyboard is the same (SP 800-63B-4 §3.1.1.2)."""
+    """Apply NFKC, so that a password matches across keyboards (SP 800-63B-4 §3.1.1.2)."""
     return unicodedata.normalize("NFKC", password)
 
 
 def shortest(*, second_factor: bool) -> int:
-    """How many characters a password needs at least, by whether a second factor is asked with it."""
+    """Return the minimum password length, which is lower with a second factor."""
     return SHORTEST_BESIDE if second_factor else SHORTEST
 
 
 def is_short(password: str) -> bool:
-    """Whether *password* is good enough beside a second factor only."""
+    """Return whether *password* is too short to use without a second factor."""
     return len(normalised(password)) < SHORTEST
 
 
 def problem(password: str, context: Iterable[str] = (), *, second_factor: bool = False) -> LazyMessage | None:
-    """Why *password* is not good enough, or None. *context* are the person's own words (name, address)."""
-    text, least = normalised(password), shortest(second_factor=second_factor)
-    if len(text) < least:
+    """Return an error message if *password* violates the policy, or None.
+
+    *context* holds personal strings, such as the name and email address, whose words are also blocklisted.
+    """
+    text, min_length = normalised(password), shortest(second_factor=second_factor)
+    if len(text) < min_length:
         return msg(
             "A password has at least %(n)s characters. "
             "A short sentence that only you would say is a good one.",
-            n=least,
+            n=min_length,
         )
     if len(text) > LONGEST:
         return msg("A password has at most %(n)s characters.", n=LONGEST)
@@ -78,7 +82,7 @@ def problem(password: str, context: Iterable[str] = (), *, second_factor: bool =
 
 
 def _is_run(text: str) -> bool:
-    """Whether nearly every character repeats or follows the one before ("aaaa", "12345678", "abcabc")."""
+    """Return whether *text* is mostly repeated or sequential characters ("aaaa", "12345678", "abcabc")."""
     steps = [ord(b) - ord(a) for a, b in pairwise(text)]
     if sum(step in {-1, 0, 1} for step in steps) >= 0.8 * len(steps):
         return True
@@ -86,9 +90,11 @@ def _is_run(text: str) -> bool:
 
 
 def _is_more_than(text: str, context: Iterable[str]) -> bool:
-    """Whether at least 6 characters remain that neither a known word nor a run of numbers explains."""
-    own = {word for entry in context for word in re.split(r"[\W_]+", entry.casefold()) if len(word) >= 3}
-    words = sorted(COMMON | own, key=len, reverse=True)
+    """Return whether at least 6 characters remain after removing known words, years and sequences."""
+    personal_words = {
+        word for entry in context for word in re.split(r"[\W_]+", entry.casefold()) if len(word) >= 3
+    }
+    words = sorted(COMMON | personal_words, key=len, reverse=True)
     plain, spelled = (
         re.sub(r"[\W_]+", "", variant) for variant in (text.casefold(), text.casefold().translate(_LEET))
     )
@@ -102,50 +108,50 @@ def _is_more_than(text: str, context: Iterable[str]) -> bool:
 
 
 def _without(text: str, words: Iterable[str]) -> str:
-    """*text* without *words* and years."""
+    """Remove *words* and years from *text*."""
     for word in words:
         text = text.replace(word, "")
     return re.sub(r"(?:19|20)\d\d", "", text)
 
 
 def _surprise(text: str) -> int:
-    """How many characters are neither the one before nor its neighbour."""
+    """Count the characters that neither repeat the previous one nor are adjacent to it in code point."""
     steps = (ord(b) - ord(a) for a, b in pairwise(text))
     return bool(text) + sum(step not in {-1, 0, 1} for step in steps)
 
 
 def hashed(password: str) -> str:
-    """*password* as an argon2id string in PHC format, with a salt of its own. Takes 30 to 50 ms."""
+    """Return a salted argon2id hash of *password* in PHC format. Takes 30 to 50 ms."""
     return _hasher.hash(normalised(password))
 
 
 def matches(password_hash: str | None, password: str) -> bool:
-    """Whether *password* is that of *password_hash*; the same work is done where there is none."""
+    """Return whether *password* matches *password_hash*. Takes the same time if the hash is None."""
     if len(password) > LONGEST:
         password = ""
     try:
-        right = _hasher.verify(password_hash or _nobody(), normalised(password))
+        is_valid = _hasher.verify(password_hash or _nobody(), normalised(password))
     except (VerificationError, InvalidHashError):
         return False
-    return right and password_hash is not None
+    return is_valid and password_hash is not None
 
 
 @lru_cache(maxsize=1)
 def _nobody() -> str:
-    """The hash of no one's password, of the same cost as all others: an unknown account takes as long."""
+    """Return a dummy hash of the usual cost, so that checking an unknown account takes the usual time."""
     return _hasher.hash("nobody has this password")
 
 
 def warm_up() -> None:
-    """Make the hash of nobody now, so that the first unknown account takes no longer than the second."""
+    """Precompute the dummy hash, so that the first unknown account takes no longer than later ones."""
     _nobody()
 
 
 @cache
 def taken() -> frozenset[str]:
-    """The 30,000 passwords found most often in what was stolen elsewhere, in small letters (zxcvbn's list).
+    """Return zxcvbn's list of the 30,000 most common breached passwords, in lowercase.
 
-    Loaded when a password is first chosen: its package takes 13 MB.
+    Loaded on first use, because the package takes 13 MB.
     """
     from zxcvbn.frequency_lists import FREQUENCY_LISTS
 

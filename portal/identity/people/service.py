@@ -1,4 +1,4 @@
-"""People: who has an account, and what they chose for themselves. Use cases."""
+"""Create, look up and edit user accounts and their preferences."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ PREFERENCES: Final[Mapping[str, frozenset[str]]] = {
     "timezone": frozenset(zones()),
     "appearance": frozenset({"light", "dark"}),
 }
-"""What a person may choose besides the language; an empty text takes the choice back."""
+"""Allowed values of each preference other than the language. An empty string restores the default."""
 
 
 @dataclass(frozen=True)
 class PersonView:
-    """Somebody who can sign in (``has_password``), or could."""
+    """A user account, which may be disabled or have no password."""
 
     id: str
     email: str
@@ -67,36 +67,37 @@ def _by_address(key: str) -> sa.Select[Person]:
 
 
 def people(session: Session, person_ids: Iterable[str]) -> Mapping[str, PersonView]:
-    """People by id; unknown ids are left out. For other rooms; the caller decides who may see it."""
+    """Return people by ID, omitting unknown IDs. The caller must check permissions."""
     return {row.id: _person_view(row) for row in _by_id(session, tuple(sorted(person_ids)))}
 
 
 def directory(name: str) -> sa.Subquery:
-    """All people, for other rooms to join under this *name*; as with `people`, they decide who may see it.
+    """Return a subquery of all people, aliased as *name*, for other packages to join.
 
-    Its columns: ``id``, ``name``, ``email``, ``language``, ``disabled``.
+    Its columns are ``id``, ``name``, ``email``, ``language`` and ``disabled``. The caller must check
+    permissions.
     """
     disabled = Person.disabled_at.is_not(None).label("disabled")
     return sa.select(Person.id, Person.name, Person.email, Person.language, disabled).subquery(name)
 
 
 def find_person(session: Session, email: str) -> PersonView | None:
-    """Whoever signs in with this address, or None."""
+    """Return the person with this email address, or None."""
     row = db.first(_by_address(session, address_key(email)))
     return None if row is None else _person_view(row)
 
 
 def search_key(name: str, email: str) -> str:
-    """What a person is found by."""
+    """Return the normalized search text for a name and email address."""
     return normalization.stored([name, email])
 
 
 def find_people(
     session: Session, *, words: normalization.Words, among: Iterable[str] | None = None
 ) -> dict[str, str]:
-    """Ids of people whose name or address has *words*, with what is kept to find them by.
+    """Return search keys by person ID for people whose name or email address contains *words*.
 
-    *among*: of these only. For other rooms; the caller decides who may see it.
+    *among* restricts the search to those IDs. The caller must check permissions.
     """
     query = sa.select(Person.id, Person.search_key).where(db.holds(Person.search_key, words))
     if among is not None:
@@ -105,7 +106,7 @@ def find_people(
 
 
 def name_problem(name: str) -> LazyMessage | None:
-    """What is wrong with a person's name as typed, or None."""
+    """Return an error message for an invalid personal name, or None."""
     if not name.strip():
         return msg("Give a name.")
     return msg("At most %(n)s characters.", n=200) if len(name.strip()) > 200 else None
@@ -114,18 +115,19 @@ def name_problem(name: str) -> LazyMessage | None:
 def create_person(
     session: Session, act: Actor, *, email: str, name: str, language: str, password: str | None = None
 ) -> PersonView:
-    """Make an account. Not a page's use case: reached by an accepted invitation or the command line.
+    """Create an account, for an accepted invitation or from the command line.
 
-    Raises `ValidationError` for a bad address, name or password, `Conflict` where the address has an account.
+    Raises `ValidationError` for an invalid email address, name or password, and `Conflict` if the address
+    already has an account.
     """
     problems = [
-        FieldError(where, sentence)
-        for where, sentence in (
+        FieldError(field_name, message)
+        for field_name, message in (
             ("email", address_problem(email)),
             ("name", name_problem(name)),
             ("password", None if password is None else passwords.problem(password, (email, name))),
         )
-        if sentence is not None
+        if message is not None
     ]
     if problems:
         raise ValidationError(problems)
@@ -148,7 +150,7 @@ def create_person(
 
 
 def current_person(act: Actor) -> str:
-    """The acting person. One's account needs no seat: who has none yet, or no more, uses it too."""
+    """Return the actor's person ID, or raise `Forbidden`. Managing one's own account requires no seat."""
     if act.person_id is None:
         raise Forbidden
     return act.person_id
@@ -157,10 +159,10 @@ def current_person(act: Actor) -> str:
 def edit_account(
     session: Session, act: Actor, *, name: str, language: str, preferences: Mapping[str, str] | None = None
 ) -> PersonView:
-    """Change one's own name, language and *preferences*: see `PREFERENCES`. None leaves those as they are.
+    """Update the actor's name, language and *preferences* (see `PREFERENCES`; None leaves them unchanged).
 
-    What was signed keeps the name it was signed with. A role that binds rests until the association has
-    verified the new name (`portal.members.seats.service`). Raises `ValidationError` for a preference that is none.
+    Existing signatures keep the old name. Binding roles are suspended until the association verifies the new
+    name (`portal.members.seats.service`). Raises `ValidationError` for an invalid name or preference.
     """
     current_person(act)
     if problem := name_problem(name):
@@ -178,9 +180,9 @@ def edit_account(
 
 
 def choose_language(session: Session, act: Actor, *, language: str) -> None:
-    """Change only the language of one's pages and mail; an unknown one changes nothing.
+    """Set the actor's language for pages and email. An unknown language is ignored.
 
-    Not in the log: it is pressed often, says nothing of an account's safety, and binds nobody.
+    This is not logged: it is frequent and affects neither security nor any commitment.
     """
     current_person(act)
     if language in LANGUAGES:

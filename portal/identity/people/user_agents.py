@@ -1,7 +1,7 @@
-"""What a browser calls itself, in words that its owner recognises. Pure.
+"""Describe a User-Agent header in terms that users recognize.
 
-User agents are made up by whoever sends them: they are shown to the account's owner, and decide nothing
-but whether a sign-in is told as one from a new browser.
+The header is untrusted. It is only shown to the account's owner and used to decide whether to report a
+sign-in from a new browser.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _BROWSERS: Final = (
     ("Chrome/", "Chrome"),
     ("Safari/", "Safari"),
 )
-"""How user agents show what they are; the first that is found counts, because most also name others."""
+"""User-Agent markers and browser names. The first match wins, because most browsers also name others."""
 _SYSTEMS: Final = (
     ("iPhone", "iPhone"),
     ("iPad", "iPad"),
@@ -40,11 +40,11 @@ _SYSTEMS: Final = (
 
 
 def _found(names: tuple[tuple[str, str], ...], text: str) -> str:
-    return next((name for sign, name in names if sign in text), "")
+    return next((name for marker, name in names if marker in text), "")
 
 
 def device(user_agent: str | None) -> LazyMessage:
-    """Browser and system, as far as they can be told, for people: "Firefox, Windows"."""
+    """Return the browser and operating system as far as they are known, such as "Firefox, Windows"."""
     text = user_agent or ""
     browser, system = _found(_BROWSERS, text), _found(_SYSTEMS, text)
     if browser and system:
@@ -55,7 +55,7 @@ def device(user_agent: str | None) -> LazyMessage:
 
 
 def device_key(user_agent: str | None) -> str:
-    """What makes two browsers the same for "not seen before": name and system, not the version."""
+    """Return a key that identifies the browser and operating system, ignoring versions."""
     text = user_agent or ""
-    known = f"{_found(_BROWSERS, text)}/{_found(_SYSTEMS, text)}"
-    return known if known != "/" else re.sub(r"[\d.]+", "", text)[:100]
+    key = f"{_found(_BROWSERS, text)}/{_found(_SYSTEMS, text)}"
+    return key if key != "/" else re.sub(r"[\d.]+", "", text)[:100]

@@ -1,1 +1,1 @@
-"""OpenID Connect."""
+"""Single sign-on with OpenID Connect."""

@@ -1,9 +1,11 @@
-"""OpenID Connect as its client: what is asked of a provider, and what of its answers is believed.
+"""OpenID Connect client: build requests to a provider and validate its responses.
 
-Authorization code flow of OpenID Connect Core 1.0 with PKCE S256 (RFC 7636), the issuer in the response
-(RFC 9207) and the advice of RFC 9700. Requests and most checks of claims are Authlib's; what it leaves
-open is closed here, with the section that asks for it beside. No database: `portal.identity.sso.login`
-keeps state and decides who somebody is. This is the only file that imports authlib and joserfc.
+Implements the authorization code flow of OpenID Connect Core 1.0 with PKCE S256 (RFC 7636), issuer
+identification (RFC 9207) and the recommendations of RFC 9700. Authlib builds the authorization request and
+checks most claims. The checks it omits are added here, each citing the section that requires it.
+
+This module does not use the database: `portal.identity.sso.login` stores state and identifies the user. It is
+the only module that imports authlib and joserfc.
 """
 
 from __future__ import annotations
@@ -30,15 +32,15 @@ from portal.identity.sso.errors import OidcError
 from portal.lib.http_client import EgressPolicy
 
 LEEWAY: Final = 60
-"""Seconds by which the provider's clock may differ from ours."""
+"""Allowed clock skew between the provider and the portal, in seconds."""
 SCOPES: Final = "openid email profile"
 
 
 @dataclass(frozen=True)
 class Claims:
-    """Of an ID token that is believed: who it is about, and what it says of the e-mail address.
+    """The identity claims of a validated ID token.
 
-    ``email_verified`` only where the provider says so by the JSON value true. ``auth_time`` in UTC.
+    ``email_verified`` is True only if the provider sent the JSON value ``true``. ``auth_time`` is in UTC.
     """
 
     issuer: str
@@ -49,15 +51,15 @@ class Claims:
     auth_time: datetime | None = None
 
 
-# --- the two requests -----------------------------------------------------------------------------
+# --- Authorization and token requests ---
 
 
 def authorization_address(
     metadata: Metadata, client: Client, *, state: str, nonce: str, verifier: str, anew: bool = False
 ) -> str:
-    """Where the browser is sent to sign in (Core §3.1.2.1, RFC 7636 §4.3).
+    """Return the URL to which the browser is redirected to sign in (Core §3.1.2.1, RFC 7636 §4.3).
 
-    *anew*: the person is to prove it there once more, whatever sign-in is remembered.
+    *anew* forces the user to reauthenticate even if they have a session at the provider.
     """
     max_age = None if client.max_age is None else str(int(client.max_age.total_seconds()))
     return str(
@@ -78,7 +80,7 @@ def authorization_address(
 
 
 def check_response(metadata: Metadata, iss: str | None) -> None:
-    """The response is of the provider that was asked (RFC 9207 §2.4): a guard against mix-up."""
+    """Check the response's ``iss`` parameter to prevent mix-up attacks (RFC 9207 §2.4)."""
     if iss is None and not metadata.names_itself:
         return
     if iss != metadata.issuer:
@@ -88,7 +90,10 @@ def check_response(metadata: Metadata, iss: str | None) -> None:
 def redeem(
     metadata: Metadata, client: Client, reach: EgressPolicy, *, code: str, verifier: str
 ) -> tuple[str, str]:
-    """ID token and access token for a code (Core §3.1.3). Neither is kept, logged or shown anywhere."""
+    """Exchange a code for an ID token and an access token (Core §3.1.3).
+
+    Neither token is stored, logged or displayed.
+    """
     form = {
         "grant_type": "authorization_code",
         "code": code,
@@ -98,58 +103,62 @@ def redeem(
     authorization = ""
     if metadata.secret_by_post:
         form |= {"client_id": client.client_id, "client_secret": client.secret}
-    else:  # RFC 6749 §2.3.1: each is form-encoded first, which Authlib does not do
+    else:  # RFC 6749 §2.3.1 requires form-encoding both values first. Authlib does not.
         pair = f"{quote_plus(client.client_id)}:{quote_plus(client.secret)}"
         authorization = "Basic " + base64.b64encode(pair.encode()).decode()
-    status, answer = fetch(metadata.token_endpoint, reach, form=form, authorization=authorization)
+    status, response = fetch(metadata.token_endpoint, reach, form=form, authorization=authorization)
     if status != 200:
-        raise OidcError("token-refused", told=printable(answer.get("error")))
-    kind, access_token, id_token = (answer.get(one) for one in ("token_type", "access_token", "id_token"))
-    if not isinstance(kind, str) or kind.lower() != "bearer" or not isinstance(access_token, str):
+        raise OidcError("token-refused", told=printable(response.get("error")))
+    token_type, access_token, id_token = (
+        response.get(field_name) for field_name in ("token_type", "access_token", "id_token")
+    )
+    if not isinstance(token_type, str) or token_type.lower() != "bearer" or not isinstance(access_token, str):
         raise OidcError("token-type")
-    if not isinstance(id_token, str) or not id_token:  # Core §3.1.3.3; Authlib lets it pass
+    if not isinstance(id_token, str) or not id_token:  # Core §3.1.3.3. Authlib does not check this.
         raise OidcError("no-id-token")
     return id_token, access_token
 
 
-# --- the ID token ---------------------------------------------------------------------------------
+# --- ID token validation ---
 
 
 class _AnyAllowed(jws.JWSRegistry):
-    """Headers that nobody knows are ignored (RFC 7515 §4); `_header` has checked the algorithm before."""
+    """A JWS registry that ignores unknown headers (RFC 7515 §4). `_read_header` checks the algorithm."""
 
     def __init__(self) -> None:
         super().__init__(algorithms=ALGORITHMS, strict_check_header=False)
         self.max_header_length = 4_096
 
     def get_alg(self, name: str) -> Any:
-        return self.algorithms[name]  # without the library's warning about EdDSA's new name
+        return self.algorithms[name]  # Avoids the library's warning about EdDSA's new name.
 
 
 def _header(id_token: str, algorithms: Sequence[str]) -> Mapping[str, Any]:
-    """The token's header, unless it asks for something that no ID token may ask for."""
+    """Return the token's header. Raises `OidcError` if an ID token must not have such a header."""
     try:
         header = jws.extract_compact(id_token.encode(), registry=_AnyAllowed()).headers()
     except (JoseError, ValueError, TypeError, AttributeError, RecursionError) as error:
         raise OidcError("malformed") from error
-    if header.get("alg") not in algorithms:  # RFC 8725 §3.1: the verifier says which, never the token
+    # RFC 8725 §3.1: the verifier chooses the algorithms, not the token.
+    if header.get("alg") not in algorithms:
         raise OidcError("algorithm")
     if any(name in header for name in ("jwk", "jku", "x5u")):  # RFC 8725 §3.10
         raise OidcError("header-key")
-    if str(header.get("typ", "JWT")).lower() != "jwt":  # RFC 8725 §3.11: a logout token is no sign-in
+    # RFC 8725 §3.11: reject other types, such as logout tokens.
+    if str(header.get("typ", "JWT")).lower() != "jwt":
         raise OidcError("token-kind")
     return header
 
 
 def _key(header: Mapping[str, Any], keys: Keys) -> dict[str, Any]:
-    """The one key that the token is signed with; the set is asked for once more if it has none."""
+    """Return the one key that matches the header. Refetch the key set once if none does."""
     kid = header.get("kid")
-    for afresh in (False, True):
-        found = usable_keys(keys(afresh), header["alg"], kid)
-        if len(found) > 1:
+    for refresh in (False, True):
+        candidates = usable_keys(keys(refresh), header["alg"], kid)
+        if len(candidates) > 1:
             raise OidcError("two-keys")
-        if found:
-            return found[0]
+        if candidates:
+            return candidates[0]
     raise OidcError("no-key")
 
 
@@ -166,15 +175,15 @@ _NUMBERS: Final = ("exp", "iat", "nbf", "auth_time")
 
 
 def _check_kinds(claims: Mapping[str, Any]) -> None:
-    """Each claim is of its JSON type; comparisons with another type could go either way."""
-    texts = all(isinstance(claims[one], str) for one in _TEXTS if one in claims)
+    """Check the JSON type of each claim, because comparisons between types are unreliable."""
+    texts = all(isinstance(claims[claim], str) for claim in _TEXTS if claim in claims)
     numbers = all(
-        isinstance(claims[one], int | float)
-        and not isinstance(claims[one], bool)
-        and math.isfinite(claims[one])
-        and abs(claims[one]) < 1e11
-        for one in _NUMBERS
-        if one in claims
+        isinstance(claims[claim], int | float)
+        and not isinstance(claims[claim], bool)
+        and math.isfinite(claims[claim])
+        and abs(claims[claim]) < 1e11
+        for claim in _NUMBERS
+        if claim in claims
     )
     if not texts or not numbers:
         raise OidcError("malformed")
@@ -183,7 +192,7 @@ def _check_kinds(claims: Mapping[str, Any]) -> None:
 def _check_claims(
     claims: Mapping[str, Any], header: Mapping[str, Any], client: Client, nonce: str, at: int
 ) -> None:
-    """What Authlib checks: Core §3.1.3.7 steps 2, 4, 5, 9, 10 and 11, and RFC 7519 §4.1.5."""
+    """Run Authlib's checks: Core §3.1.3.7 steps 2, 4, 5, 9, 10 and 11, and RFC 7519 §4.1.5."""
     token = CodeIDToken(
         dict(claims),
         dict(header),
@@ -199,8 +208,8 @@ def _check_claims(
         raise OidcError("exp") from error
     except JoseError as error:
         claim = str(getattr(error, "claim", None) or "").split(",")[0]
-        known = claim in {"iss", "sub", "aud", "azp", "exp", "iat", "nbf", "nonce"}
-        raise OidcError(claim if known else "malformed") from error
+        is_known_claim = claim in {"iss", "sub", "aud", "azp", "exp", "iat", "nbf", "nonce"}
+        raise OidcError(claim if is_known_claim else "malformed") from error
 
 
 def verified(
@@ -213,7 +222,7 @@ def verified(
     nonce: str,
     at: datetime,
 ) -> dict[str, Any]:
-    """The claims of an ID token that answers this very sign-in (Core §3.1.3.7). Raises `OidcError`."""
+    """Validate an ID token for this sign-in and return its claims (Core §3.1.3.7). Raises `OidcError`."""
     header = _header(id_token, metadata.algorithms)
     claims = _signed_claims(id_token, header, _key(header, keys))
     _check_kinds(claims)
@@ -221,27 +230,27 @@ def verified(
     _check_claims(claims, header, client, nonce, now)
     _check_subject(claims.get("sub"))
     _check_auth_time(claims, client.max_age, now)
-    given = claims.get("at_hash")
-    if given is not None:
-        half = create_half_hash(access_token, header["alg"])
-        if not compare_digest(half, given.encode()):
+    at_hash = claims.get("at_hash")
+    if at_hash is not None:
+        expected_hash = create_half_hash(access_token, header["alg"])
+        if not compare_digest(expected_hash, at_hash.encode()):
             raise OidcError("at-hash")
     return claims
 
 
 def _check_subject(subject: object) -> None:
-    """At most 255 ASCII characters (Core §2), and printable, so that it is kept as it was given."""
-    whole = isinstance(subject, str) and 0 < len(subject) <= 255
-    if not whole or not str(subject).isascii() or not str(subject).isprintable():
+    """Require at most 255 ASCII characters (Core §2), all printable so that they are stored unchanged."""
+    has_valid_length = isinstance(subject, str) and 0 < len(subject) <= 255
+    if not has_valid_length or not str(subject).isascii() or not str(subject).isprintable():
         raise OidcError("sub")
 
 
 def _check_auth_time(claims: Mapping[str, Any], max_age: timedelta | None, now: int) -> None:
-    """The person signed in there recently enough, if that was asked (step 13); Authlib asks for it only."""
+    """Enforce *max_age* on ``auth_time`` (step 13). Authlib only checks that the claim is present."""
     if max_age is None:
         return
-    given = claims.get("auth_time")
-    if given is None or given < now - max_age.total_seconds() - LEEWAY or given > now + LEEWAY:
+    auth_time = claims.get("auth_time")
+    if auth_time is None or auth_time < now - max_age.total_seconds() - LEEWAY or auth_time > now + LEEWAY:
         raise OidcError("auth-time")
 
 
@@ -253,22 +262,22 @@ def about_person(
     *,
     needs_email: bool,
 ) -> Claims:
-    """Who the claims are about. The userinfo endpoint is asked only for an address that is lacking.
+    """Return the user's identity claims. Call the userinfo endpoint only for a missing email address.
 
-    Its answer counts only if it is about the same subject (Core §5.3.2).
+    The userinfo response must have the same subject (Core §5.3.2).
     """
-    found: Mapping[str, Any] = claims
+    profile: Mapping[str, Any] = claims
     if needs_email and "email" not in claims and metadata.userinfo_endpoint:
-        status, found = fetch(metadata.userinfo_endpoint, reach, bearer=access_token)
-        if status != 200 or found.get("sub") != claims["sub"]:
+        status, profile = fetch(metadata.userinfo_endpoint, reach, bearer=access_token)
+        if status != 200 or profile.get("sub") != claims["sub"]:
             raise OidcError("userinfo-sub")
-    email, name = found.get("email"), claims.get("name", found.get("name"))
+    email, name = profile.get("email"), claims.get("name", profile.get("name"))
     auth_time = claims.get("auth_time")
     return Claims(
         issuer=claims["iss"],
         subject=claims["sub"],
         email=email if isinstance(email, str) else None,
-        email_verified=found.get("email_verified") is True,
+        email_verified=profile.get("email_verified") is True,
         name=printable(name, 200).strip() or None if isinstance(name, str) else None,
         auth_time=None if auth_time is None else datetime.fromtimestamp(auth_time, tz=UTC),
     )

@@ -1,6 +1,6 @@
-"""An OpenID provider as the portal meets it: its description of itself, its keys, and calls to it.
+"""Fetch, validate and cache an OpenID provider's metadata and signing keys.
 
-OpenID Connect Discovery 1.0, RFC 8414, RFC 7517. No database, no library of tokens.
+Implements OpenID Connect Discovery 1.0, RFC 8414 and RFC 7517. Uses neither the database nor a JWT library.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ from portal.lib import http_client
 from portal.lib.http_client import EgressPolicy
 
 ALGORITHMS: Final = ("RS256", "PS256", "ES256", "EdDSA")
-"""What an ID token may be signed with: never ``none``, never a shared secret."""
+"""Accepted ID token signature algorithms. ``none`` and symmetric algorithms are never allowed."""
 SECONDS: Final = 10.0
-"""How long one call of a provider may take in all."""
+"""Total timeout of one request to a provider, in seconds."""
 MOST_BYTES: Final = 256 * 1024
-"""How much of a provider's answer is read."""
+"""Maximum number of bytes read from a provider's response."""
 KEPT: Final = 600.0
-"""Seconds for which a description or a set of keys is kept by a process."""
+"""How long each process caches metadata and key sets, in seconds."""
 AGAIN: Final = 10.0
-"""Seconds within which a set of keys is not asked for again, whatever keys tokens name."""
+"""Minimum interval between fetches of a key set, in seconds, even if tokens name unknown keys."""
 _KINDS_OF_KEY: Final = {"RS256": "RSA", "PS256": "RSA", "ES256": "EC", "EdDSA": "OKP"}
 _CURVES: Final = {"ES256": "P-256", "EdDSA": "Ed25519"}
 
 
 @dataclass(frozen=True)
 class Client:
-    """What the portal is to one provider. *max_age*: how long ago the person may have signed in there."""
+    """The portal's client registration at a provider. ``max_age`` limits the age of the user's sign-in."""
 
     issuer: str
     client_id: str
@@ -48,7 +48,7 @@ class Client:
 
 @dataclass(frozen=True)
 class Metadata:
-    """What a provider says of itself (OpenID Connect Discovery 1.0 §3), as far as it is used."""
+    """The provider metadata fields that the portal uses (OpenID Connect Discovery 1.0 §3)."""
 
     issuer: str
     authorization_endpoint: str
@@ -58,14 +58,14 @@ class Metadata:
     algorithms: tuple[str, ...]
     secret_by_post: bool
     names_itself: bool
-    """Whether its responses carry ``iss`` (RFC 9207 §3)."""
+    """Whether authorization responses include ``iss`` (RFC 9207 §3)."""
 
 
-# --- what the provider says of itself -------------------------------------------------------------
+# --- Metadata ---
 
 
 def issuer_problem(issuer: str, *, loopback: bool) -> LazyMessage | None:
-    """What is wrong with an issuer as typed, or None: https, no query, no fragment (Discovery §3)."""
+    """Return an error message, or None if the issuer is HTTPS with no query or fragment (Discovery §3)."""
     try:
         parts = http_client.checked_url(issuer, loopback=loopback)
     except ValidationError:
@@ -76,39 +76,39 @@ def issuer_problem(issuer: str, *, loopback: bool) -> LazyMessage | None:
 
 
 def discovery_address(issuer: str) -> str:
-    """Where the provider's description is (Discovery §4)."""
+    """Return the URL of the provider's metadata (Discovery §4)."""
     return issuer.rstrip("/") + "/.well-known/openid-configuration"
 
 
 def _texts(document: Mapping[str, Any], name: str, default: Sequence[str]) -> list[str]:
-    given = document.get(name, default)
-    return [one for one in given if isinstance(one, str)] if isinstance(given, list | tuple) else []
+    values = document.get(name, default)
+    return [value for value in values if isinstance(value, str)] if isinstance(values, list | tuple) else []
 
 
 def _addresses(document: Mapping[str, Any], loopback: bool) -> tuple[dict[str, str], list[LazyMessage]]:
-    """The endpoints, and what is wrong with them."""
-    found: dict[str, str] = {}
+    """Return the endpoint URLs and their validation errors."""
+    endpoints: dict[str, str] = {}
     problems: list[LazyMessage] = []
     for name in ("authorization_endpoint", "token_endpoint", "jwks_uri", "userinfo_endpoint"):
-        given = document.get(name)
-        if given is None and name == "userinfo_endpoint":
-            found[name] = ""
+        url = document.get(name)
+        if url is None and name == "userinfo_endpoint":
+            endpoints[name] = ""
             continue
         try:
-            http_client.checked_url(given if isinstance(given, str) else "", loopback=loopback)
+            http_client.checked_url(url if isinstance(url, str) else "", loopback=loopback)
         except ValidationError:
             problems.append(msg("%(name)s is missing or is no https:// address.", name=name))
         else:
-            found[name] = str(given)
-    return found, problems
+            endpoints[name] = str(url)
+    return endpoints, problems
 
 
 def read_metadata(
     document: Mapping[str, Any], issuer: str, *, loopback: bool = False
 ) -> tuple[Metadata | None, tuple[LazyMessage, ...]]:
-    """A provider's description, and every problem that it has; None as long as there is one."""
+    """Parse provider metadata and return it with all errors. The metadata is None if there are any."""
     addresses, problems = _addresses(document, loopback)
-    if document.get("issuer") != issuer:  # Discovery §4.3: exactly, so that nobody speaks for another
+    if document.get("issuer") != issuer:  # Discovery §4.3: an exact match prevents impersonation.
         problems.append(
             msg(
                 "It says it is “%(said)s”, but the issuer given here is “%(given)s”; they must be the same, "
@@ -120,11 +120,11 @@ def read_metadata(
     if "code" not in _texts(document, "response_types_supported", ()):
         problems.append(msg("It does not offer the code flow (response_types_supported: code)."))
     offered = _texts(document, "id_token_signing_alg_values_supported", ())
-    algorithms = tuple(one for one in ALGORITHMS if one in offered)
+    algorithms = tuple(algorithm for algorithm in ALGORITHMS if algorithm in offered)
     if not algorithms:
         problems.append(msg("It signs ID tokens with none of %(list)s.", list=", ".join(ALGORITHMS)))
-    # Named without S256 is a provider that would drop the proof; named not at all says nothing either way
-    # (OpenID Connect has no such field), and S256 is sent all the same.
+    # A provider that lists methods without S256 would ignore the PKCE challenge. A missing list is
+    # inconclusive, because OpenID Connect does not define the field, so S256 is sent anyway.
     if "S256" not in _texts(document, "code_challenge_methods_supported", ("S256",)):
         problems.append(msg("It does not offer PKCE with S256 (code_challenge_methods_supported)."))
     methods = _texts(document, "token_endpoint_auth_methods_supported", ("client_secret_basic",))
@@ -142,9 +142,9 @@ def read_metadata(
 
 
 def usable_keys(document: Mapping[str, Any], algorithm: str, kid: str | None = None) -> list[dict[str, Any]]:
-    """The keys of a JWK set (RFC 7517) that may have signed with *algorithm*; with *kid*, of that name."""
+    """Return the keys of a JWK set (RFC 7517) that can verify *algorithm* and match *kid*, if given."""
     keys = document.get("keys")
-    found = []
+    matches = []
     for key in keys if isinstance(keys, list) else []:
         if not isinstance(key, dict) or key.get("kty") != _KINDS_OF_KEY[algorithm]:
             continue
@@ -155,17 +155,17 @@ def usable_keys(document: Mapping[str, Any], algorithm: str, kid: str | None = N
         if key.get("crv") != _CURVES.get(algorithm) or _is_short(key):
             continue
         if kid is None or key.get("kid") == kid:
-            found.append(key)
-    return found
+            matches.append(key)
+    return matches
 
 
 def _is_short(key: Mapping[str, Any]) -> bool:
-    """Whether an RSA key has fewer than 2,048 bits (RFC 7518 §3.3)."""
+    """Return whether *key* is an RSA key of fewer than 2,048 bits (RFC 7518 §3.3)."""
     modulus = key.get("n", "")
     return key["kty"] == "RSA" and (not isinstance(modulus, str) or len(modulus) * 6 < 2_048)
 
 
-# --- calls ----------------------------------------------------------------------------------------
+# --- HTTP requests ---
 
 
 def fetch(
@@ -176,7 +176,7 @@ def fetch(
     form: Mapping[str, str] | None = None,
     authorization: str = "",
 ) -> tuple[int, dict[str, Any]]:
-    """Status and JSON object that *url* answers, by GET or, with *form*, by POST. Raises `OidcError`."""
+    """GET *url*, or POST *form* to it, and return the status and JSON object. Raises `OidcError`."""
     headers = {"accept": "application/json", "user-agent": "Rensho"}
     if bearer:
         headers["authorization"] = f"Bearer {bearer}"
@@ -187,7 +187,7 @@ def fetch(
         headers["content-type"] = "application/x-www-form-urlencoded"
         body = urlencode(form).encode()
     try:
-        answer = http_client.call(
+        response = http_client.call(
             "GET" if body is None else "POST",
             url,
             headers=headers,
@@ -198,63 +198,63 @@ def fetch(
         )
     except (OSError, HTTPException, ValueError, ValidationError) as error:
         raise OidcError("unreachable") from error
-    if 300 <= answer.status < 400:
+    if 300 <= response.status < 400:
         raise OidcError("redirect")
     try:
-        found = json_of(answer.body)
+        document = json_of(response.body)
     except ValueError as error:
         raise OidcError("not-json") from error
-    if not isinstance(found, dict):
+    if not isinstance(document, dict):
         raise OidcError("not-json")
-    return answer.status, found
+    return response.status, document
 
 
 def printable(text: object, most: int = 200) -> str:
-    """What a provider said, cut and without control characters, to be shown as text."""
-    return "".join(one for one in text if one.isprintable())[:most] if isinstance(text, str) else ""
+    """Truncate a provider's text and remove control characters, for display."""
+    return "".join(char for char in text if char.isprintable())[:most] if isinstance(text, str) else ""
 
 
 def host_of(issuer: str) -> str:
-    """The host of an issuer, for people."""
+    """Return the issuer's host name, for display."""
     return urlsplit(issuer).hostname or issuer
 
 
-# --- what is kept of it ---------------------------------------------------------------------------
+# --- Cache ---
 
 _kept: dict[str, tuple[float, dict[str, Any]]] = {}
 _lock = Lock()
 
 
 def forget() -> None:
-    """Ask every provider afresh, because one was changed or is being tested."""
+    """Clear the cache of metadata and keys, after a provider is changed or to test one."""
     with _lock:
         _kept.clear()
 
 
 def _document(url: str, reach: EgressPolicy, most_seconds: float) -> dict[str, Any]:
-    """The JSON object at *url*, at most *most_seconds* old. What is no answer is not kept."""
+    """Return the JSON object at *url*, cached for up to *most_seconds*. Failures are not cached."""
     with _lock:
-        at, found = _kept.get(url, (-KEPT, {}))
-    if time.monotonic() - at < most_seconds:
-        return found
-    status, found = fetch(url, reach)
+        fetched_at, document = _kept.get(url, (-KEPT, {}))
+    if time.monotonic() - fetched_at < most_seconds:
+        return document
+    status, document = fetch(url, reach)
     if status != 200:
         raise OidcError("unreachable")
     with _lock:
-        _kept[url] = (time.monotonic(), found)
-    return found
+        _kept[url] = (time.monotonic(), document)
+    return document
 
 
 def ask(
     issuer: str, reach: EgressPolicy, *, afresh: bool = False
 ) -> tuple[Metadata | None, tuple[LazyMessage, ...]]:
-    """What a provider says of itself, and every problem with it. Raises `OidcError` if it says nothing."""
+    """Return a provider's metadata and its validation errors. Raises `OidcError` if the fetch fails."""
     document = _document(discovery_address(issuer), reach, 0 if afresh else KEPT)
     return read_metadata(document, issuer, loopback=reach.loopback)
 
 
 def metadata_of(issuer: str, reach: EgressPolicy) -> Metadata:
-    """The description of a provider that has no mistakes. Raises `OidcError`."""
+    """Return a provider's metadata. Raises `OidcError` if it is unavailable or invalid."""
     metadata, problems = ask(issuer, reach)
     if metadata is None:
         raise OidcError("discovery", told=str(problems[0]))
@@ -262,13 +262,13 @@ def metadata_of(issuer: str, reach: EgressPolicy) -> Metadata:
 
 
 Keys = Callable[[bool], Mapping[str, Any]]
-"""A provider's JWK set; with True as it is now, not as it was kept."""
+"""A callable that returns a provider's JWK set. Passing True requests a refresh."""
 
 
 def keys_of(metadata: Metadata, reach: EgressPolicy) -> Keys:
-    """The provider's keys, kept, and asked for once more where a token names one that is not among them."""
+    """Return a cached loader for the provider's keys, which can refetch them if a token's key is unknown."""
 
-    def keys(afresh: bool) -> Mapping[str, Any]:
-        return _document(metadata.jwks_uri, reach, AGAIN if afresh else KEPT)
+    def keys(refresh: bool) -> Mapping[str, Any]:
+        return _document(metadata.jwks_uri, reach, AGAIN if refresh else KEPT)
 
     return keys

@@ -1,6 +1,7 @@
-"""Why a company's sign-in was not believed, in words for its IT department. Pure.
+"""Single sign-on errors, with messages for the company's IT department.
 
-Each code is one check of `portal.identity.sso.client` or `portal.identity.sso.login`; a test asks for each by name.
+Each code corresponds to one check in `portal.identity.sso.client` or `portal.identity.sso.login` and has a
+test.
 """
 
 from __future__ import annotations
@@ -12,22 +13,22 @@ from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 
 REASONS: Final[Mapping[str, LazyMessage]] = {
-    # the way back
+    # Callback
     "state": msg("This sign-in was not begun in this browser, is older than 10 minutes, or was used before."),
     "parameters": msg("The answer lacks a part that it must have, or has one twice."),
     "response-iss": msg("The answer names another provider than the one that was asked (parameter iss)."),
     "cancelled": msg("The sign-in was cancelled at your company’s provider."),
     "provider-error": msg("The provider answered with an error."),
-    # the provider itself
+    # Provider
     "unreachable": msg("The provider gave no whole answer in time, or its address may not be called."),
     "redirect": msg("The provider answered a call with a redirect, which is not followed."),
     "not-json": msg("The provider’s answer is not a JSON object."),
     "discovery": msg("The provider’s description of itself (discovery) has a mistake or is another’s."),
-    # the token response
+    # Token response
     "token-refused": msg("The provider did not accept the code, or the client id and secret."),
     "token-type": msg("The token’s type is not Bearer."),
     "no-id-token": msg("The answer holds no ID token."),
-    # the ID token
+    # ID token
     "malformed": msg("The ID token is no signed JSON Web Token, or a claim in it is of the wrong kind."),
     "algorithm": msg("The ID token is not signed by RS256, PS256, ES256 or EdDSA."),
     "header-key": msg("The ID token brings its own key."),
@@ -46,7 +47,7 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "auth-time": msg("The sign-in at the provider is too old, or its time is not told (auth_time)."),
     "sub": msg("The ID token names nobody, or in a way that is not allowed (sub)."),
     "userinfo-sub": msg("The provider’s userinfo is about somebody else."),
-    # who it is
+    # User identity
     "email-unverified": msg("The provider does not call the e-mail address verified (email_verified)."),
     "email-other": msg("The provider gave another e-mail address than the invited one."),
     "email-domain": msg("The e-mail address is not of a domain that was agreed for this provider."),
@@ -60,7 +61,7 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "invitation": msg("The invitation is another company’s, or can be accepted no more."),
     "signed-in-as-other": msg("Somebody else is signed in in this browser now."),
 }
-"""Each reason, by its code."""
+"""Error messages by reason code."""
 
 NEXT: Final[Mapping[str, LazyMessage]] = {
     "state": msg("Begin the sign-in again in this browser."),
@@ -80,7 +81,7 @@ NEXT: Final[Mapping[str, LazyMessage]] = {
     "invitation": msg("Open the link in your invitation’s mail again."),
     "signed-in-as-other": msg("Sign out, then begin again."),
 }
-"""What to do next, where it is not `_ELSE`."""
+"""Advice for the user by reason code. Other codes use `_DEFAULT_ADVICE`."""
 
 _ELSE: Final = msg(
     "Sign in with your password, or try again. If it happens again, show this page to your company’s IT "
@@ -89,9 +90,9 @@ _ELSE: Final = msg(
 
 
 class OidcError(PortalError):
-    """A sign-in through a provider that is refused; ``reason`` is a key of `REASONS`.
+    """A rejected single sign-on attempt. ``reason`` is a key of `REASONS`.
 
-    *told* is what the provider itself said, for its IT department; shown as text and believed in nothing.
+    ``told`` is the provider's own error text, for the IT department. It is untrusted and only displayed.
     """
 
     status = 403
@@ -103,5 +104,5 @@ class OidcError(PortalError):
 
     @property
     def next(self) -> LazyMessage:
-        """What the person can do now."""
+        """Advice on what the user can do next."""
         return NEXT.get(self.reason, _ELSE)

@@ -1,4 +1,4 @@
-"""One's own links to company accounts: which there are, and how one is taken back. Use cases."""
+"""List and unlink a user's single sign-on accounts."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from portal.identity.sso.discovery import host_of
 
 @dataclass(frozen=True)
 class LinkView:
-    """A company account that somebody signs in with. ``in_use``: whether its provider lets anybody in."""
+    """A linked company account. ``in_use`` is whether its provider is enabled."""
 
     id: str
     provider_id: str
@@ -34,7 +34,7 @@ class LinkView:
 
 
 def links(session: Session, act: Actor) -> tuple[LinkView, ...]:
-    """One's own, the oldest first."""
+    """Return the actor's linked accounts, oldest first."""
     query = (
         sa.select(OidcIdentity, OidcProvider)
         .join(OidcProvider, OidcProvider.id == OidcIdentity.provider_id)
@@ -43,22 +43,22 @@ def links(session: Session, act: Actor) -> tuple[LinkView, ...]:
     )
     return tuple(
         LinkView(
-            one.id,
-            row.id,
-            row.name,
-            host_of(row.issuer),
-            one.created_at,
-            one.last_used_at,
-            row.disabled_at is None,
+            link.id,
+            provider.id,
+            provider.name,
+            host_of(provider.issuer),
+            link.created_at,
+            link.last_used_at,
+            provider.disabled_at is None,
         )
-        for one, row in session.execute(query).tuples()
+        for link, provider in session.execute(query).tuples()
     )
 
 
 def unlink(session: Session, act: Actor, *, link_id: str) -> None:
-    """Take a link back: sessions begun with it end, and the person is told by mail.
+    """Unlink an account, revoke the sessions started with it, and notify the user by email.
 
-    Raises `NotFound` for anybody else's, `Conflict` for the last way in: nobody locks themselves out.
+    Raises `NotFound` for another person's link, and `Conflict` if it is the user's only way to sign in.
     """
     require_permission(act, Permission.link_change, about=step_up_binding("unlink", link_id))
     row = session.get(OidcIdentity, link_id, with_for_update=True, populate_existing=True)
@@ -76,7 +76,7 @@ def unlink(session: Session, act: Actor, *, link_id: str) -> None:
 
 
 def _other_ways_in(session: Session, person: Person, link_id: str) -> bool:
-    """Whether the person can come in without this link: by password, passkey or another company's account."""
+    """Return whether the person has a password, a passkey or another usable linked account."""
     if person.password_hash is not None or enrolled_factors(session, person.id).passkeys:
         return True
     others = (

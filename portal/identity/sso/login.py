@@ -1,10 +1,10 @@
-"""Signing in with a company's account: from the link that leads away to the session. Use cases.
+"""The single sign-on flow, from the redirect to the provider to the new session.
 
-Who somebody is hangs on issuer and subject and never on an e-mail address: an address can be given to
-somebody else, a subject cannot (OpenID Connect Core §5.7). A new account or link comes about in two ways
-only: by an invitation whose link is open in this browser, or by somebody signed in who proves it anew.
+Users are identified by issuer and subject, never by email address, which can be reassigned (OpenID Connect
+Core §5.7). An account or link is created only through an invitation that is open in this browser, or by a
+signed-in user after step-up authentication.
 
-A provider is called outside of transactions, so these run their own.
+These functions run their own transactions, so that the provider is never called inside one.
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ from portal.identity.sso.errors import OidcError
 from portal.identity.sso.providers import Setup
 
 STATE: Final = "oidc"
-"""The kind of the challenge that is the state of a sign-in."""
+"""Challenge kind that stores the OIDC ``state``."""
 VALID_FOR: Final = timedelta(minutes=10)
 RECENTLY: Final = timedelta(minutes=10)
-"""How long ago somebody may have signed in at the provider to be linked, where that is asked at all."""
+"""Maximum age of the sign-in at the provider when linking, if the provider has a ``max_age``."""
 
 
 @dataclass(frozen=True)
 class Invited:
-    """What an invitation that can be accepted now says."""
+    """The details of an invitation that can currently be accepted."""
 
     member_id: str | None
     email: str
@@ -54,23 +54,23 @@ class Invited:
 
 
 class Registry(Protocol):
-    """What this room has to ask of the one above it, where seats and invitations are."""
+    """The seat and invitation operations that single sign-on needs from `portal.members`."""
 
     def seats(self, session: Session, person_id: str) -> Mapping[str | None, str]:
-        """The person's live seats: their ids by member (None: the association)."""
+        """Return the person's active seat IDs by member ID (None for the association)."""
 
     def invited(self, session: Session, act: Actor, token_hash: str) -> Invited | None:
-        """The invitation of this link, if it can be accepted now."""
+        """Return the invitation with this token hash, if it can currently be accepted."""
 
     def accept(self, session: Session, act: Actor, token_hash: str) -> str:
-        """Accept it for the act's person; the id of the seat."""
+        """Accept the invitation for the actor and return the seat ID."""
 
 
 @dataclass(frozen=True)
 class Came:
-    """What came of a sign-in: a session, or (None) a link for somebody who was signed in already.
+    """The result of an OIDC callback. ``entered`` is None if a signed-in user linked an account.
 
-    ``again``: it is the session that there was, of somebody who has signed in anew.
+    ``again`` is True if the user reauthenticated an existing session.
     """
 
     entered: SessionGrant | None
@@ -80,25 +80,25 @@ class Came:
 
 
 def browser_hash(browser: str) -> str:
-    """How the browser that began a sign-in is kept with its state; *browser* is in its cookie."""
+    """Hash the cookie secret that binds a sign-in's state to one browser."""
     return sha256(browser.encode()).hexdigest()
 
 
 def count(act: Actor) -> None:
-    """Count one look-up or beginning from this corner. Raises `TooMany`."""
+    """Rate-limit provider lookups and sign-in starts by network. Raises `RateLimitExceeded`."""
     db.run(rate_limits.enter, act, limits=rate_limits.limits("oidc", act))
 
 
-# --- the way there --------------------------------------------------------------------------------
+# --- Authorization request ---
 
 
 def begin(
     act: Actor, *, provider_id: str, browser: str, setup: Setup, invitation: str = "", next_page: str = ""
 ) -> str:
-    """The address to send the browser to; the state of the sign-in is kept for ten minutes.
+    """Start a sign-in and return the authorization URL. The state is valid for ten minutes.
 
-    *browser* is a secret in this browser's cookie, *invitation* the hash of an invitation's token. Raises
-    `NotFound`, `OidcError` where the provider is out of use or cannot be reached, `TooMany`.
+    *browser* is a secret from this browser's cookie and *invitation* is the hash of an invitation token.
+    Raises `NotFound`, `RateLimitExceeded`, or `OidcError` if the provider is disabled or unreachable.
     """
     count(act)
     purpose = "invitation" if invitation else "sign-in"
@@ -106,9 +106,9 @@ def begin(
 
 
 def would_lead_to(act: Actor, *, provider_id: str, setup: Setup, again: bool = False) -> str:
-    """Where `begin` (or `begin_again`) would send the browser, without what makes it a sign-in.
+    """Return the provider's authorization endpoint without starting a sign-in or storing state.
 
-    Begins none, keeps nothing. Raises as they do.
+    Raises the same errors as `start_sso_sign_in` or, with *again*, `start_sso_reauthentication`.
     """
     count(act)
     if again:
@@ -118,7 +118,7 @@ def would_lead_to(act: Actor, *, provider_id: str, setup: Setup, again: bool = F
 
 
 def begin_link(act: Actor, *, provider_id: str, browser: str, setup: Setup, registry: Registry) -> str:
-    """The same for somebody who is signed in, to be linked; needs a proof for just this."""
+    """Start linking the actor's company account and return the authorization URL. Requires a step-up."""
 
     def check(session: Session, act: Actor) -> None:
         require_permission(act, Permission.link_change, about=step_up_binding("link", provider_id))
@@ -131,9 +131,9 @@ def begin_link(act: Actor, *, provider_id: str, browser: str, setup: Setup, regi
 
 
 def begin_again(act: Actor, *, provider_id: str, browser: str, setup: Setup) -> str:
-    """The same for somebody who signed in with this provider, to sign in there anew (decision 0014).
+    """Start reauthentication at the session's provider and return the authorization URL (decision 0014).
 
-    Raises `NotFound` for another provider than that of the session.
+    Raises `NotFound` if the session was not started with this provider.
     """
     count(act)
     _began_with(act, provider_id)
@@ -141,9 +141,9 @@ def begin_again(act: Actor, *, provider_id: str, browser: str, setup: Setup) -> 
 
 
 def _began_with(act: Actor, provider_id: str) -> None:
-    """Stop unless the act's session was begun with this provider. Raises `NotFound`."""
-    with_it = [one.detail.get("provider") for one in act.factors if one.kind is FactorKind.oidc]
-    if act.person_id is None or provider_id not in with_it:
+    """Raise `NotFound` unless the actor's session was started with this provider."""
+    provider_ids = [factor.detail.get("provider") for factor in act.factors if factor.kind is FactorKind.oidc]
+    if act.person_id is None or provider_id not in provider_ids:
         raise NotFound
 
 
@@ -179,12 +179,12 @@ def _begin(
     )
 
 
-# --- the way back ---------------------------------------------------------------------------------
+# --- Callback ---
 
 
 @dataclass(frozen=True)
 class Response:
-    """The parameters with which the provider sent the browser back; each at most once."""
+    """The query parameters of the provider's callback. Each may occur only once."""
 
     state: str
     code: str | None = None
@@ -203,18 +203,18 @@ def finish(
     registry: Registry,
     token: str = "",
 ) -> Came:
-    """Who came back, and what comes of it. Raises `OidcError`, `NotFound`, `Conflict`.
+    """Validate the provider's callback, then sign in, link, reauthenticate or accept an invitation.
 
-    *token*: that of the session of whoever is signed in in this browser.
+    *token* is the browser's current session token, if any. Raises `OidcError`, `NotFound` or `Conflict`.
     """
-    asked = db.run(
+    challenge = db.run(
         challenges.take, act, kind=STATE, token=response.state, refusal=OidcError("state")
-    )  # used up, whatever comes of it
-    began = asked.data
-    if began["browser"] != browser_hash(browser) or began["provider"] != provider_id:
+    )  # The state is consumed even if a later check fails.
+    flow = challenge.data
+    if flow["browser"] != browser_hash(browser) or flow["provider"] != provider_id:
         raise OidcError("state")
     client = db.read(providers.client_of, act, provider_id=provider_id, setup=setup)
-    client = replace(client, max_age=_oldest(act, asked))
+    client = replace(client, max_age=_oldest(act, challenge))
     metadata = discovery.metadata_of(client.issuer, setup.reach)
     sso_client.check_response(metadata, response.iss)
     if response.error is not None:
@@ -223,40 +223,40 @@ def finish(
     if not response.code:
         raise OidcError("parameters")
     id_token, access_token = sso_client.redeem(
-        metadata, client, setup.reach, code=response.code, verifier=began["verifier"]
+        metadata, client, setup.reach, code=response.code, verifier=flow["verifier"]
     )
     keys = discovery.keys_of(metadata, setup.reach)
-    found = sso_client.verified(
-        id_token, access_token, metadata, client, keys, nonce=began["nonce"], at=act.at
+    token_claims = sso_client.verified(
+        id_token, access_token, metadata, client, keys, nonce=flow["nonce"], at=act.at
     )
     claims = sso_client.about_person(
-        found, access_token, metadata, setup.reach, needs_email=began["purpose"] == "invitation"
+        token_claims, access_token, metadata, setup.reach, needs_email=flow["purpose"] == "invitation"
     )
     return db.run(
         _decide,
         act,
         provider_id=provider_id,
-        began={**began, "person": asked.person_id, "token": token},
+        began={**flow, "person": challenge.person_id, "token": token},
         claims=claims,
         registry=registry,
     )
 
 
-def _oldest(act: Actor, asked: challenges.Asked) -> timedelta | None:
-    """How long ago the person may have signed in there; None where it is not asked.
+def _oldest(act: Actor, challenge: challenges.Asked) -> timedelta | None:
+    """Return the maximum age of the user's sign-in at the provider, or None if there is no limit.
 
-    Who is to sign in anew does so after being sent there: an address from which somebody took the wish to be
-    asked, in their own browser, brings back a sign-in that is older.
+    A reauthentication must be later than the redirect. This rejects the older sign-in that comes back if the
+    user removes ``prompt=login`` from the URL.
     """
-    if asked.data["purpose"] == "again":
-        return act.at - asked.created_at
-    seconds = asked.data["max_age"]
+    if challenge.data["purpose"] == "again":
+        return act.at - challenge.created_at
+    seconds = challenge.data["max_age"]
     return None if seconds is None else timedelta(seconds=seconds)
 
 
 @dataclass(frozen=True)
 class _Arrival:
-    """Somebody who came back from a provider: the rows as far as they are known, and what was said."""
+    """The context of a validated callback: the provider, any existing link, and the claims."""
 
     row: OidcProvider
     known: OidcIdentity | None
@@ -273,16 +273,16 @@ def _decide(
     claims: Claims,
     registry: Registry,
 ) -> Came:
-    # Locked: a provider that is put out of use meanwhile lets nobody in after its sessions have ended.
+    # Lock the provider, so that disabling it concurrently cannot leave a new session behind.
     row = providers.usable(session, provider_id, lock=True)
-    known = session.scalars(
+    link = session.scalars(
         sa.select(OidcIdentity)
         .where(OidcIdentity.issuer == claims.issuer, OidcIdentity.subject == claims.subject)
         .with_for_update()
     ).first()
-    if known is not None and known.provider_id != provider_id:
+    if link is not None and link.provider_id != provider_id:
         raise OidcError("other-provider")
-    arrival = _Arrival(row, known, claims, registry)
+    arrival = _Arrival(row, link, claims, registry)
     next_page = began.get("next") or ""
     if began["purpose"] == "link":
         _link_signed_in(session, act, arrival, began["person"])
@@ -293,47 +293,47 @@ def _decide(
         raise OidcError("signed-in-as-other")
     if began["purpose"] == "invitation":
         return _accept(session, act, arrival, began["invitation"] or "")
-    if known is None:
+    if link is None:
         raise OidcError("unknown")
-    return Came(_enter(session, act, arrival, known), next_page)
+    return Came(_enter(session, act, arrival, link), next_page)
 
 
 def _again(session: Session, act: Actor, arrival: _Arrival, began: Mapping[str, str | None]) -> SessionGrant:
-    """The session goes on with a sign-in of now, under another token, if the same person came back."""
-    known = arrival.known
+    """Renew the session with a fresh factor and token, provided that the same person signed in."""
+    link = arrival.known
     if act.person_id is None or act.person_id != began["person"]:
         raise OidcError("signed-in-as-other")
-    if known is None or known.person_id != act.person_id:
+    if link is None or link.person_id != act.person_id:
         raise OidcError("other-person")
     _began_with(act, arrival.row.id)
-    known.last_used_at = act.at
-    entered = renew(session, act, token=began["token"] or "", factors=[_factor(act, arrival.row, known)])
-    log.append(session, act, "identity:session:renewed", entered.session_id, {"provider": arrival.row.id})
-    return entered
+    link.last_used_at = act.at
+    grant = renew(session, act, token=began["token"] or "", factors=[_factor(act, arrival.row, link)])
+    log.append(session, act, "identity:session:renewed", grant.session_id, {"provider": arrival.row.id})
+    return grant
 
 
-def _factor(act: Actor, row: OidcProvider, known: OidcIdentity) -> Factor:
-    detail = {"issuer": known.issuer, "subject": known.subject, "provider": row.id}
+def _factor(act: Actor, row: OidcProvider, link: OidcIdentity) -> Factor:
+    detail = {"issuer": link.issuer, "subject": link.subject, "provider": row.id}
     return Factor(FactorKind.oidc, act.at, detail)
 
 
-def _enter(session: Session, act: Actor, arrival: _Arrival, known: OidcIdentity) -> SessionGrant:
-    """A session for a linked person with a seat at the provider's member, acting from that seat."""
-    person = session.get_one(Person, known.person_id)
+def _enter(session: Session, act: Actor, arrival: _Arrival, link: OidcIdentity) -> SessionGrant:
+    """Open a session for a linked person, using their seat at the provider's member."""
+    person = session.get_one(Person, link.person_id)
     if person.disabled_at is not None:
         raise OidcError("person-disabled")
     row = arrival.row
     seat_id = arrival.registry.seats(session, person.id).get(row.member_id)
     if seat_id is None:
         raise OidcError("no-seat")
-    known.last_used_at = act.at
-    factors = [_factor(act, row, known)]
+    link.last_used_at = act.at
+    factors = [_factor(act, row, link)]
     return open_session(session, act, person_id=person.id, factors=factors, seat_id=seat_id)
 
 
 def _link(session: Session, act: Actor, row: OidcProvider, person: Person, claims: Claims) -> OidcIdentity:
-    """Note who somebody is at a provider, and tell them by mail."""
-    found = OidcIdentity(
+    """Link the provider's subject to *person* and notify them by email."""
+    link = OidcIdentity(
         id=new_id(),
         provider_id=row.id,
         issuer=claims.issuer,
@@ -342,42 +342,42 @@ def _link(session: Session, act: Actor, row: OidcProvider, person: Person, claim
         created_at=act.at,
         last_used_at=act.at,
     )
-    session.add(found)
+    session.add(link)
     session.flush()
     log.append(
-        session, replace(act, person_id=person.id), "identity:link:made", found.id, {"provider": row.id}
+        session, replace(act, person_id=person.id), "identity:link:made", link.id, {"provider": row.id}
     )
-    providers.tell(session, act, person, "linked", row, found.id)
-    return found
+    providers.tell(session, act, person, "linked", row, link.id)
+    return link
 
 
 def _link_signed_in(session: Session, act: Actor, arrival: _Arrival, person_id: str | None) -> None:
-    row, known, claims = arrival.row, arrival.known, arrival.claims
+    row, link, claims = arrival.row, arrival.known, arrival.claims
     if act.person_id is None or act.person_id != person_id:
         raise OidcError("signed-in-as-other")
-    if known is not None:
-        if known.person_id != act.person_id:
+    if link is not None:
+        if link.person_id != act.person_id:
             raise OidcError("other-person")
         return
     if row.member_id not in arrival.registry.seats(session, act.person_id):
         raise OidcError("no-seat")
-    # An address is not needed, but one of elsewhere is a guest's account, which is not the company's.
+    # An email address is optional, but one from another domain indicates a guest account.
     if claims.email is not None and domain_of(claims.email) not in row.domains:
         raise OidcError("email-domain")
-    mine = sa.select(OidcIdentity.id).where(
+    existing_link = sa.select(OidcIdentity.id).where(
         OidcIdentity.provider_id == row.id, OidcIdentity.person_id == act.person_id
     )
-    if session.scalar(mine) is not None:
+    if session.scalar(existing_link) is not None:
         raise Conflict(msg("Another account of this company is linked to yours. Unlink it first."))
     _link(session, act, row, session.get_one(Person, act.person_id), claims)
 
 
 def _accept(session: Session, act: Actor, arrival: _Arrival, token_hash: str) -> Came:
-    """The holder of an invitation's link accepts with the provider instead of choosing a password.
+    """Accept an invitation with single sign-on instead of a new password.
 
-    The provider vouches for the invited address: verified, of a domain that is its own, letter by letter.
+    The provider must return exactly the invited address, marked as verified and in one of its own domains.
     """
-    row, known, claims = arrival.row, arrival.known, arrival.claims
+    row, link, claims = arrival.row, arrival.known, arrival.claims
     invited = arrival.registry.invited(session, act, token_hash)
     if invited is None or invited.member_id != row.member_id:
         raise OidcError("invitation")
@@ -387,22 +387,22 @@ def _accept(session: Session, act: Actor, arrival: _Arrival, token_hash: str) ->
         raise OidcError("email-domain")
     if not same_mailbox(claims.email, invited.email):
         raise OidcError("email-other")
-    if known is None:
-        known = _new_person(session, act, row, invited, claims)
-    elif not same_mailbox(session.get_one(Person, known.person_id).email, invited.email):
+    if link is None:
+        link = _new_person(session, act, row, invited, claims)
+    elif not same_mailbox(session.get_one(Person, link.person_id).email, invited.email):
         raise OidcError("other-person")
-    if session.get_one(Person, known.person_id).disabled_at is not None:
+    if session.get_one(Person, link.person_id).disabled_at is not None:
         raise OidcError("person-disabled")
-    arrival.registry.accept(session, replace(act, person_id=known.person_id), token_hash)
-    return Came(_enter(session, act, arrival, known), "", accepted=True)
+    arrival.registry.accept(session, replace(act, person_id=link.person_id), token_hash)
+    return Came(_enter(session, act, arrival, link), "", accepted=True)
 
 
 def _new_person(
     session: Session, act: Actor, row: OidcProvider, invited: Invited, claims: Claims
 ) -> OidcIdentity:
-    # Whoever has this address by now may be somebody else than whom it belonged to when its account was made.
+    # Never link by email address: it may have been reassigned since the account was created.
     if people.find_person(session, invited.email) is not None:
         raise OidcError("known-address")
     name = invited.name or claims.name or invited.email.partition("@")[0]
-    made = people.create_person(session, act, email=invited.email, name=name, language=act.language)
-    return _link(session, act, row, session.get_one(Person, made.id), claims)
+    person = people.create_person(session, act, email=invited.email, name=name, language=act.language)
+    return _link(session, act, row, session.get_one(Person, person.id), claims)

@@ -1,6 +1,6 @@
-"""Companies' identity providers: which there are, whose people they let in, and what they say. Use cases.
+"""Manage companies' OpenID Connect identity providers.
 
-The client secret is kept encrypted under a key made from the installation's secret for this one purpose.
+Client secrets are encrypted with a key derived from the installation's secret for this purpose only.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from portal.notifications import outbox
 
 @dataclass(frozen=True)
 class ProviderView:
-    """A provider, without its secret. ``max_age``: how long ago its person may have signed in there."""
+    """A provider without its secret. ``max_age`` limits the age of the user's sign-in at the provider."""
 
     id: str
     member_id: str | None
@@ -47,32 +47,32 @@ class ProviderView:
 
     @property
     def host(self) -> str:
-        """The host that its people are sent to, for people."""
+        """The issuer's host name, for display."""
         return discovery.host_of(self.issuer)
 
 
 @dataclass(frozen=True)
 class Setup:
-    """What of the installation's settings the sign-in through providers needs."""
+    """The installation settings that single sign-on needs."""
 
     base_url: str
     secret_key: Secrets
     reach: EgressPolicy
 
     def redirect_uri(self, provider_id: str) -> str:
-        """Where this provider sends the browser back to: each its own, so that none answers for another."""
+        """Return the provider's callback URL. Each provider has its own, to prevent mix-up attacks."""
         return f"{self.base_url}/oidc/{provider_id}/callback"
 
 
 def setup_of(settings: Settings) -> Setup:
-    """The same, from the settings. On one's own machine a provider may be there too, by plain http."""
+    """Build an `SsoConfig` from the settings. Local development allows loopback providers over HTTP."""
     reach = EgressPolicy(loopback=settings.local, private=settings.private_providers)
     return Setup(settings.base_url, settings.secrets, reach)
 
 
 @dataclass(frozen=True)
 class Asked:
-    """What a provider said when asked, and what is wrong with it; ``keys`` is how many are usable."""
+    """The result of testing a provider. ``keys`` is the number of usable signing keys."""
 
     metadata: Metadata | None
     keys: int
@@ -93,19 +93,19 @@ def _view(row: OidcProvider) -> ProviderView:
     )
 
 
-# --- managed by administrators --------------------------------------------------------------------
+# --- Administration ---
 
 
 def _checked(
     *, name: str, client_id: str, domains: Sequence[str], max_age: timedelta | None
 ) -> tuple[tuple[str, ...], list[FieldError]]:
-    """The domains as they are kept, and what is wrong with all of it."""
+    """Validate a provider's fields and return the normalized domains and all errors."""
     problems = []
     if not 0 < len(name.strip()) <= 200:
         problems.append(FieldError("name", msg("Give a name of at most %(n)s characters.", n=200)))
     if not 0 < len(client_id.strip()) <= 300:
         problems.append(FieldError("client_id", msg("Give a client id of at most %(n)s characters.", n=300)))
-    keys = [(one, domain_key(one)) for one in domains]
+    keys = [(domain, domain_key(domain)) for domain in domains]
     for typed, key in keys:
         if key is None:
             problems.append(
@@ -133,12 +133,12 @@ def add_provider(
     max_age: timedelta | None,
     setup: Setup,
 ) -> ProviderView:
-    """Let people of a member (None: of the association) sign in with their own company's accounts.
+    """Add an identity provider for a member, or for the association if *member_id* is None.
 
-    Raises `ValidationError` with every problem, `Conflict` where this client is there already.
+    Raises `ValidationError` listing all errors, or `Conflict` if the client is already registered.
     """
     require_permission(act, Permission.provider_manage, about=step_up_binding("provider", member_id))
-    kept, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
+    domain_keys, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
     issuer = issuer.strip()
     problem = discovery.issuer_problem(issuer, loopback=setup.reach.loopback)
     if problem is not None or len(issuer) > 500:
@@ -149,12 +149,12 @@ def add_provider(
         )
     if problems:
         raise ValidationError(problems)
-    same = sa.select(OidcProvider.id).where(
+    duplicate = sa.select(OidcProvider.id).where(
         OidcProvider.issuer == issuer,
         OidcProvider.client_id == client_id.strip(),
         OidcProvider.member_id == member_id,
     )
-    if session.scalar(same.limit(1)) is not None:
+    if session.scalar(duplicate.limit(1)) is not None:
         raise Conflict(msg("This provider is there already, with the same client id."))
     row = OidcProvider(
         id=new_id(),
@@ -163,7 +163,7 @@ def add_provider(
         issuer=issuer,
         client_id=client_id.strip(),
         secret=box(setup.secret_key, "oidc").encrypt(secret.encode()),
-        domains=list(kept),
+        domains=list(domain_keys),
         max_age=None if max_age is None else int(max_age.total_seconds()),
         created_by=act.person_id,
         created_at=act.at,
@@ -186,18 +186,18 @@ def change_provider(
     max_age: timedelta | None,
     setup: Setup,
 ) -> ProviderView:
-    """Change what is known of a provider; an empty *secret* leaves the one that is kept.
+    """Update a provider. An empty *secret* keeps the stored one.
 
-    Its issuer stays: another issuer names other people, so it is another provider.
+    The issuer cannot be changed, because subjects identify different people at another issuer.
     """
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
-    kept, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
+    domain_keys, problems = _checked(name=name, client_id=client_id, domains=domains, max_age=max_age)
     if len(secret) > 1_000:
         problems.append(FieldError("secret", msg("At most %(n)s characters.", n=1_000)))
     if problems:
         raise ValidationError(problems)
     row = db.lock(session, OidcProvider, provider_id)
-    row.name, row.client_id, row.domains = name.strip(), client_id.strip(), list(kept)
+    row.name, row.client_id, row.domains = name.strip(), client_id.strip(), list(domain_keys)
     row.max_age = None if max_age is None else int(max_age.total_seconds())
     if secret:
         row.secret = box(setup.secret_key, "oidc").encrypt(secret.encode())
@@ -207,7 +207,7 @@ def change_provider(
 
 
 def disable_provider(session: Session, act: Actor, *, provider_id: str) -> int:
-    """Let nobody in through it any more. Sessions begun with it end, and their people are told; how many."""
+    """Disable a provider, revoke its sessions and notify its users. Return the number of sessions revoked."""
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
     row = db.lock(session, OidcProvider, provider_id)
     if row.disabled_at is not None:
@@ -228,7 +228,7 @@ def disable_provider(session: Session, act: Actor, *, provider_id: str) -> int:
 
 
 def enable_provider(session: Session, act: Actor, *, provider_id: str) -> None:
-    """Let its people in again. What was linked is linked still."""
+    """Re-enable a provider. Existing account links still apply."""
     require_permission(act, Permission.provider_manage, about=step_up_binding(provider_id))
     row = db.lock(session, OidcProvider, provider_id)
     if row.disabled_at is None:
@@ -239,20 +239,20 @@ def enable_provider(session: Session, act: Actor, *, provider_id: str) -> None:
 
 
 def providers(session: Session, act: Actor, *, member_id: str | None) -> tuple[ProviderView, ...]:
-    """The providers of a member (None: of the association), the oldest first."""
+    """Return the providers of a member (None for the association), oldest first."""
     require_permission(act, Permission.provider_read)
     query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
     return tuple(_view(row) for row in session.scalars(query))
 
 
 def all_providers(session: Session, act: Actor) -> tuple[ProviderView, ...]:
-    """Every provider, for the command line."""
+    """Return all providers, for the command line."""
     require_permission(act, Permission.provider_read)
     return tuple(_view(row) for row in session.scalars(sa.select(OidcProvider).order_by(OidcProvider.id)))
 
 
 def provider(session: Session, act: Actor, *, provider_id: str) -> ProviderView:
-    """One provider. Raises `NotFound`."""
+    """Return a provider. Raises `NotFound`."""
     require_permission(act, Permission.provider_read)
     row = session.get(OidcProvider, provider_id)
     if row is None:
@@ -261,15 +261,15 @@ def provider(session: Session, act: Actor, *, provider_id: str) -> ProviderView:
 
 
 def providers_of(session: Session, member_id: str) -> tuple[ProviderView, ...]:
-    """The providers of a member, for other rooms; the caller decides who may see it."""
+    """Return a member's providers. The caller must check permissions."""
     query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
     return tuple(_view(row) for row in session.scalars(query))
 
 
 def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str) -> None:
-    """Two entries of one member become one: its providers go over. What is signed in with them ends.
+    """Move a member's providers to the member it is merged into, and revoke their sessions.
 
-    For `portal.dashboard.member_merge`, after its checks.
+    Called by `portal.dashboard.member_merge` after its checks.
     """
     for view in providers_of(session, member_id):
         row = db.lock(session, OidcProvider, view.id)
@@ -280,7 +280,7 @@ def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str
 
 
 def ask_provider(act: Actor, *, provider_id: str, setup: Setup) -> Asked:
-    """Ask a provider now what it says of itself, and for its keys. Runs its own transactions."""
+    """Fetch and validate a provider's current metadata and keys. Runs its own transactions."""
     view = db.read(provider, act, provider_id=provider_id)
     try:
         metadata, problems = discovery.ask(view.issuer, setup.reach, afresh=True)
@@ -289,16 +289,16 @@ def ask_provider(act: Actor, *, provider_id: str, setup: Setup) -> Asked:
         document = discovery.keys_of(metadata, setup.reach)(True)
     except OidcError as error:
         return Asked(None, 0, (error.sentence,))
-    found = [discovery.usable_keys(document, one) for one in metadata.algorithms]
-    number = len({str(sorted(key.items(), key=str)) for keys in found for key in keys})
-    return Asked(metadata, number, () if number else (msg("None of its keys can be used."),))
+    key_lists = [discovery.usable_keys(document, algorithm) for algorithm in metadata.algorithms]
+    key_count = len({str(sorted(key.items(), key=str)) for keys in key_lists for key in keys})
+    return Asked(metadata, key_count, () if key_count else (msg("None of its keys can be used."),))
 
 
-# --- for the sign-in ------------------------------------------------------------------------------
+# --- Sign-in support ---
 
 
 def tell(session: Session, act: Actor, person: Person, what: str, row: OidcProvider, key: str) -> None:
-    """A mail to somebody whose company account was linked, unlinked or put out of use (for this room)."""
+    """Email a person that their company account was linked, unlinked or disabled. Private to this package."""
     outbox.add(
         session,
         act,
@@ -316,7 +316,7 @@ def tell(session: Session, act: Actor, person: Person, what: str, row: OidcProvi
 
 
 def usable(session: Session, provider_id: str, *, lock: bool = False) -> OidcProvider:
-    """The provider's row while it is in use (for this room). Raises `NotFound`, `OidcError`."""
+    """Return an enabled provider's row. Raises `NotFound` or `OidcError`. Private to this package."""
     row = db.lock(session, OidcProvider, provider_id) if lock else session.get(OidcProvider, provider_id)
     if row is None:
         raise NotFound
@@ -326,7 +326,7 @@ def usable(session: Session, provider_id: str, *, lock: bool = False) -> OidcPro
 
 
 def client_of(session: Session, _act: Actor, *, provider_id: str, setup: Setup) -> Client:
-    """What the portal is to this provider. Raises `NotFound`, `OidcError`."""
+    """Return the portal's client registration at a provider. Raises `NotFound` or `OidcError`."""
     row = usable(session, provider_id)
     secret = box(setup.secret_key, "oidc").decrypt(row.secret).decode()
     max_age = None if row.max_age is None else timedelta(seconds=row.max_age)
@@ -334,7 +334,10 @@ def client_of(session: Session, _act: Actor, *, provider_id: str, setup: Setup) 
 
 
 def in_use(session: Session, _act: Actor, *, member_ids: Collection[str | None]) -> tuple[ProviderView, ...]:
-    """The providers in use of these members (None: of the association). The caller decides who sees them."""
+    """Return the enabled providers of these members (None for the association).
+
+    The caller must check permissions.
+    """
     rows = session.scalars(
         sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
     )
@@ -342,11 +345,11 @@ def in_use(session: Session, _act: Actor, *, member_ids: Collection[str | None])
 
 
 def speaking_for(session: Session, _act: Actor, *, address: str) -> tuple[ProviderView, ...]:
-    """The providers in use that speak for the domain of *address*, which may be a domain alone.
+    """Return the enabled providers for the domain of *address*, which may be a bare domain.
 
-    Whether there is one is told to anybody. It is a fact about a company, as its own sign-in page tells it
-    too, and none about a person: no account is looked at, so nobody learns who has one. A page that hid it
-    would tell it one press later. Looking many domains up takes long (`throttle.LIMITS`).
+    The result is public. It concerns a company, whose own sign-in page reveals it too, and the next step of
+    the sign-in would reveal it anyway. No accounts are read, so it does not allow account enumeration.
+    Lookups are rate-limited (`rate_limits.LIMITS`).
     """
     domain = domain_of(address.strip()) if "@" in address else domain_key(address)
     if domain is None:
@@ -358,7 +361,7 @@ def speaking_for(session: Session, _act: Actor, *, address: str) -> tuple[Provid
 
 
 def sessions_with(session: Session, *, provider_id: str, person_id: str | None = None) -> list[str]:
-    """Ids of the sessions, not ended, that were begun with a provider (for this room)."""
+    """Return the IDs of unrevoked sessions started with a provider. Private to this package."""
     query = (
         sa.select(SignInSession)
         .join(OidcIdentity, OidcIdentity.person_id == SignInSession.person_id)
@@ -370,28 +373,28 @@ def sessions_with(session: Session, *, provider_id: str, person_id: str | None =
 
 
 def provider_of(factors: Sequence[dict[str, object]]) -> str | None:
-    """The provider that a session was begun with, from its row's factors; None for any other session."""
-    for one in sessions.factors_of(factors):
-        if one.kind is FactorKind.oidc:
-            return one.detail.get("provider")
+    """Return the provider ID in a session's stored factors, or None if it did not use single sign-on."""
+    for factor in sessions.factors_of(factors):
+        if factor.kind is FactorKind.oidc:
+            return factor.detail.get("provider")
     return None
 
 
 def end_sessions_of(session: Session, act: Actor, *, provider_id: str, person_id: str | None = None) -> int:
-    """End the sessions that were begun with a provider (by one person); how many."""
-    found = sessions_with(session, provider_id=provider_id, person_id=person_id)
-    return sessions.revoke(session, act, SignInSession.id.in_(found)) if found else 0
+    """Revoke the sessions started with a provider, optionally for one person, and return their count."""
+    session_ids = sessions_with(session, provider_id=provider_id, person_id=person_id)
+    return sessions.revoke(session, act, SignInSession.id.in_(session_ids)) if session_ids else 0
 
 
 def may_act_for(session: Session, *, session_id: str, member_id: str | None) -> bool:
-    """Whether a session may act for a member: one begun with a company's provider, for that company alone.
+    """Return whether a session may act for a member. An SSO session is limited to its provider's member.
 
-    Whoever runs a company's provider could otherwise act for a sister company through the people who have
-    seats at both. With a password or a passkey the person has come in by themselves, wherever they sit.
+    Otherwise a provider's operator could act for an affiliate through people who have seats at both. Password
+    and passkey sessions may use any of the person's seats.
     """
     row = session.get(SignInSession, session_id)
     provider_id = provider_of(row.factors) if row is not None else None
     if provider_id is None:
         return True
-    found = session.get(OidcProvider, provider_id)
-    return found is not None and found.member_id == member_id
+    provider_row = session.get(OidcProvider, provider_id)
+    return provider_row is not None and provider_row.member_id == member_id

@@ -1,4 +1,4 @@
-"""Pages of this room: one's own account; signing in and second factors are in files of their own."""
+"""The account settings page and the password change form."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from portal.web.responses import flash_and_redirect, waiting
 def _account(
     form: AccountForm, password_form: PasswordForm, problems: tuple[FieldError, ...] = (), status: int = 200
 ) -> ResponseReturnValue:
-    has = db.read(identity.factors_held, current_actor())
+    factors = db.read(identity.factors_held, current_actor())
     page = render_template(
         "identity/account.html",
         form=form,
         password_form=password_form,
         problems=problems,
-        shortest=passwords.shortest(second_factor=has.has_second),
+        shortest=passwords.shortest(second_factor=factors.has_second),
         now=datetime.now(UTC),
         preview=_preview(),
-        has=has,
+        has=factors,
         rename=RenameForm(formdata=None),
         change=FactorForm(formdata=None).binds(signed_in().person_id),
         **safety_pages.parts(),
@@ -45,29 +45,29 @@ def _account(
 
 
 def _preview() -> dict[str, Any]:
-    """Subject and first paragraphs of a message as it would be written to the signed-in person now."""
-    who, look = signed_in(), style()
+    """Render the subject and first paragraphs of a sample email with the user's current settings."""
+    user, date_style = signed_in(), style()
     subject, text = delivery.written(
         "signoffs/opened",
-        who.language,
+        user.language,
         {
-            "member": who.member_names,
-            "reader": who.person_name,
+            "member": user.member_names,
+            "reader": user.person_name,
             "revision": 1,
             "revision_digest": "",
-            "subject": {who.language: msg("Subject of the letter").render(who.language)},
+            "subject": {user.language: msg("Subject of the letter").render(user.language)},
             "round_id": "",
             "deadline": (datetime.now(UTC) + timedelta(days=14)).replace(minute=0).isoformat(),
         },
         mailer.current(),
-        mailer.Reader(look.zone, era=look.era),
+        mailer.Reader(date_style.zone, era=date_style.era),
     )
     return {"subject": subject, "parts": text.split("\n\n")[:4]}
 
 
 @route(bp, "/account", Permission.own_account_use, methods=["GET", "POST"])
 def account() -> ResponseReturnValue:
-    """One's own name, language, time zone and appearance; password and sessions."""
+    """Show the account page and save the user's name, language, time zone and appearance."""
     form = AccountForm.showing()
     if not form.validate_on_submit():
         return _account(form, PasswordForm(formdata=None), status=200 if request.method == "GET" else 422)
@@ -81,30 +81,30 @@ def account() -> ResponseReturnValue:
         )
     except ValidationError as error:
         return _account(form, PasswordForm(formdata=None), keep_problems(form, error), 422)
-    # Told in the language that was just chosen, in which the next page is too.
+    # Use the newly selected language, as the next page will.
     flash(msg("Your account has been changed.").render(form.language.data), "done")
     return redirect(url_for("identity.account"), 303)
 
 
 @route(bp, "/account/password", Permission.own_account_use, methods=["POST"])
 def password() -> ResponseReturnValue:
-    """Set another password; all other sessions end."""
+    """Change the password and revoke the user's other sessions."""
     form = PasswordForm()
-    details = AccountForm.showing(formdata=None)
+    account_form = AccountForm.showing(formdata=None)
     if not form.validate_on_submit():
-        return _account(details, form, status=422)
+        return _account(account_form, form, status=422)
     try:
-        entered = identity.change_password(
+        grant = identity.change_password(
             current_actor(), token=signed_in().token, old=form.old.data, new=form.new.data
         )
     except RateLimitExceeded as error:
-        return waiting(_account(details, form, (FieldError("", error.sentence),), 429), error)
+        return waiting(_account(account_form, form, (FieldError("", error.sentence),), 429), error)
     except ValidationError as error:
-        for problem in error.problems:  # what the room calls "password" is the present one here
+        for problem in error.problems:  # The service's "password" field is this form's "old".
             name = "old" if problem.where == "password" else "new"
             form[name].errors = [*form[name].errors, problem.sentence.render(language())]
-        return _account(details, form, status=422)
-    keep_token(entered.token)
+        return _account(account_form, form, status=422)
+    keep_token(grant.token)
     return flash_and_redirect(
         msg("Your password has been changed; other browsers are signed out."), "identity.account"
     )

@@ -1,4 +1,4 @@
-"""The blueprint, and a form helper that other pages share."""
+"""The identity blueprint and a shared form helper."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ bp = Blueprint("identity", __name__)
 
 
 def keep_problems(form: Any, error: ValidationError) -> tuple[FieldError, ...]:
-    """Put each problem at its field of *form*; those without a field are returned."""
-    rest = []
+    """Attach validation errors to the fields of *form* and return those that match no field."""
+    unmatched = []
     for problem in error.problems:
         if isinstance(problem.where, str) and problem.where in form:
             form[problem.where].errors = [*form[problem.where].errors, problem.sentence.render(language())]
         else:
-            rest.append(problem)
-    return tuple(rest)
+            unmatched.append(problem)
+    return tuple(unmatched)

@@ -1,4 +1,4 @@
-"""Coming in: sign-in in one step or two, by passkey, and again where a session has ended. Pages."""
+"""Sign-in pages: password, second factor, passkey, and form recovery after a session expires."""
 
 from __future__ import annotations
 
@@ -51,13 +51,13 @@ from portal.web.responses import flash_and_redirect, refused, waiting, wants_jso
 
 
 def enter(entered: identity.SessionGrant, name: str = "", email: str = "") -> None:
-    """Let this browser be that session from now on; what it held for a stranger is dropped.
+    """Sign this browser in to the granted session and discard its previous cookie data.
 
-    The cookie is emptied first, so that a CSRF token planted before sign-in is worth nothing.
+    The cookie is cleared first, which invalidates any CSRF token planted before sign-in.
     """
-    if current_user.is_authenticated:  # who signs in anew ends the session this browser had
+    if current_user.is_authenticated:  # A new sign-in ends the browser's previous session.
         db.run(identity.sign_out, current_actor(), token=signed_in().token)
-    session.clear()  # the language too: from now on the person's own choice counts
+    session.clear()  # Also clears the language: the user's own preference applies from now on.
     forget_language()
     login_user(
         SignedIn(
@@ -79,53 +79,53 @@ def enter(entered: identity.SessionGrant, name: str = "", email: str = "") -> No
 
 
 def go_on(entered: identity.SessionGrant, form: Any) -> ResponseReturnValue:
-    """Where a finished sign-in leads: to what was typed before, to a new second factor, or on."""
+    """Finish sign-in and continue to the recovered form, second-factor setup or the next page."""
     enter(entered)
-    if again := unsealed(form.kept.data):
-        return offer_again(again, entered)
+    if saved_form := unsealed(form.kept.data):
+        return offer_again(saved_form, entered)
     target = local_path(form.next.data) or url_for("desk.home")
     view = db.read(
         lambda session, act: identity.load_session(session, entered.token, act.at),
         system_actor(datetime.now(UTC)),
     )
-    if view is not None and any(one.kind is FactorKind.recovery for one in view.factors):
+    if view is not None and any(factor.kind is FactorKind.recovery for factor in view.factors):
         target = url_for("identity.second_factor", next=target)
     return redirect(target, 303)
 
 
 @public(bp, "/sign-in", methods=["GET", "POST"])
 def sign_in() -> ResponseReturnValue:
-    """Sign in with e-mail address and password; whoever has a second factor is asked for it next."""
+    """Sign in with an email address and password, then prompt for a second factor if there is one."""
     if current_user.is_authenticated and request.method == "GET":
         return redirect(local_path(request.args.get("next")) or url_for("desk.home"), 303)
     form = SignInForm(next=request.args.get("next", ""))
     refusal = None
     if form.validate_on_submit():
         try:
-            entered = identity.sign_in(current_actor(), email=form.email.data, password=form.password.data)
+            result = identity.sign_in(current_actor(), email=form.email.data, password=form.password.data)
         except (Forbidden, RateLimitExceeded) as error:
             refusal = error
         else:
-            if isinstance(entered, identity.SecondStep):
-                second = SecondForm(
-                    formdata=None, step=entered.token, next=form.next.data, kept=form.kept.data
+            if isinstance(result, identity.SecondStep):
+                second_form = SecondForm(
+                    formdata=None, step=result.token, next=form.next.data, kept=form.kept.data
                 )
-                return _second_page(second, entered), 200
-            return go_on(entered, form)
+                return _second_page(second_form, result), 200
+            return go_on(result, form)
     return _sign_in_page(form, refusal)
 
 
 def _sign_in_page(
     form: SignInForm, refusal: PortalError | None = None, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    again = unsealed(form.kept.data)
+    saved_form = unsealed(form.kept.data)
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
     page = render_template(
-        "identity/again.html" if again else "identity/sign_in.html",
+        "identity/again.html" if saved_form else "identity/sign_in.html",
         form=form,
         passkey=passkey,
         refusal=refusal,
-        kept=again,
+        kept=saved_form,
         problems=problems,
         place=identity.here(),
     )
@@ -133,7 +133,7 @@ def _sign_in_page(
     return waiting((page, status), refusal)
 
 
-# --- the second step ------------------------------------------------------------------------------------
+# --- Second step ---
 
 
 def _second_page(form: SecondForm, asked: identity.SecondStep, refusal: PortalError | None = None) -> str:
@@ -150,7 +150,7 @@ def _second_page(form: SecondForm, asked: identity.SecondStep, refusal: PortalEr
 
 @public(bp, "/sign-in/second", methods=["POST"])
 def second() -> ResponseReturnValue:
-    """The second factor of a sign-in whose password was right. Until then there is no session."""
+    """Verify the second factor after a correct password. No session exists until this succeeds."""
     form, act, refusal = SecondForm(), current_actor(), None
     token = form.step.data or ""
     if form.validate():
@@ -160,11 +160,11 @@ def second() -> ResponseReturnValue:
             refusal = told(form, error)
         except Forbidden as error:
             return _sign_in_page(_begin_again(form), error)
-    asked = db.read(identity.look_second_step, act, token=token)
-    if asked is None:
+    step = db.read(identity.look_second_step, act, token=token)
+    if step is None:
         return _sign_in_page(_begin_again(form))
     status = 429 if isinstance(refusal, RateLimitExceeded) else 422
-    return waiting((_second_page(form, asked, refusal), status), refusal)
+    return waiting((_second_page(form, step, refusal), status), refusal)
 
 
 def _begin_again(form: Any) -> SignInForm:
@@ -172,31 +172,31 @@ def _begin_again(form: Any) -> SignInForm:
 
 
 def answer_of(form: SecondForm) -> identity.Answer:
-    """What was given: a passkey, a code, or a recovery code."""
+    """Return the passkey, TOTP code or recovery code submitted in *form*."""
     return identity.Answer(code=form.code.data or form.recovery.data or "", passkey=form.passkey.data or "")
 
 
 def told(form: SecondForm, error: PortalError) -> PortalError | None:
-    """Put what is wrong at the field in which it was typed; what has no field is returned."""
+    """Attach a validation error to the field that was used. Return any other error."""
     if not isinstance(error, ValidationError):
         return error
-    where = (
+    field_name = (
         "passkey"
         if form.passkey.data
         else "recovery"
         if not form.code.data and form.recovery.data
         else "code"
     )
-    form[where].errors = [problem.sentence.render(language()) for problem in error.problems]
+    form[field_name].errors = [problem.sentence.render(language()) for problem in error.problems]
     return None
 
 
-# --- passkeys -------------------------------------------------------------------------------------------
+# --- Passkeys ---
 
 
 @public(bp, "/sign-in/passkey", methods=["POST"])
 def passkey() -> ResponseReturnValue:
-    """Sign in with a passkey: the browser knows whose it is."""
+    """Sign in with a passkey, which also identifies the user."""
     form = PasskeyForm()
     if not form.validate():
         return _sign_in_page(_begin_again(form))
@@ -211,51 +211,51 @@ def passkey() -> ResponseReturnValue:
 
 @public(bp, "/passkeys/options", methods=["POST"])
 def passkey_options() -> ResponseReturnValue:
-    """What the browser is to do with a passkey, for one purpose; its script asks for it before it does it."""
-    wanted, act = request.form.get("for", ""), current_actor()
+    """Return WebAuthn options for one purpose. The page's script calls this before each ceremony."""
+    purpose_name, act = request.form.get("for", ""), current_actor()
     identity.count_ask(act)
-    if wanted == "sign-in":
+    if purpose_name == "sign-in":
         text = db.run(identity.ask, act, purpose=identity.SIGN_IN)
-    elif wanted == "second-step":
+    elif purpose_name == "second-step":
         text = db.run(identity.ask_second_passkey, act, token=request.form.get("step", ""))
     elif not current_user.is_authenticated:
         raise SignInNeeded
     else:
-        text = _own_options(wanted)
+        text = _own_options(purpose_name)
     return Response(text, mimetype="application/json")
 
 
 def _own_options(wanted: str) -> str:
-    who, act = signed_in(), current_actor()
+    user, act = signed_in(), current_actor()
     if wanted == "new":
-        return db.run(identity.ask_for_new_passkey, act, session_id=who.session_id)
+        return db.run(identity.ask_for_new_passkey, act, session_id=user.session_id)
     if wanted == "strengthen":
-        purpose = identity.strengthen_purpose(who.session_id, who.person_id)
+        purpose = identity.strengthen_purpose(user.session_id, user.person_id)
         return db.run(identity.ask, act, purpose=purpose)
     if wanted not in set(Permission):
         raise NotFound
     about = request.form.get("about", "")[:80]
     if typed := request.form.getlist("typed")[:9]:
         about = about_typed(about, *(request.form.getlist(f"typed-{name}") for name in typed))
-    return db.run(identity.ask_for_proof, act, token=who.token, permission=Permission(wanted), about=about)
+    return db.run(identity.ask_for_proof, act, token=user.token, permission=Permission(wanted), about=about)
 
 
-# --- a form that was sent after the session had ended -----------------------------------------------
+# --- Form recovery after session expiry ---
 
 
 @bp.app_errorhandler(SignInNeeded)
 def sign_in_needed(error: SignInNeeded) -> ResponseReturnValue:
-    """Sign in here and now; what was sent is kept on the page, and offered for sending afterwards."""
-    found = kept()
-    if wants_json() or found is None:
+    """Show a sign-in form that preserves the submitted data, so that it can be resubmitted afterwards."""
+    saved_form = kept()
+    if wants_json() or saved_form is None:
         return refused(error)
-    form = SignInForm(formdata=None, next=readable_path(), kept=found.sealed())
+    form = SignInForm(formdata=None, next=readable_path(), kept=saved_form.sealed())
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
     page = render_template(
         "identity/again.html",
         form=form,
         passkey=passkey,
-        kept=found,
+        kept=saved_form,
         refusal=error,
         problems=(),
         place=identity.here(),
@@ -264,14 +264,14 @@ def sign_in_needed(error: SignInNeeded) -> ResponseReturnValue:
 
 
 def offer_again(again: Kept, entered: identity.SessionGrant) -> ResponseReturnValue:
-    """Signed in again: show what was kept, for one press of a button. Nothing is sent by itself."""
+    """Show the preserved form data for the user to resubmit. Nothing is submitted automatically."""
     seat_id = dict(again.fields).get(SEAT_FIELD)
     if seat_id:
         act = replace(current_actor(), person_id=entered.person_id)
         if token := get_hooks().resume_seat(act, entered.session_id, seat_id):
             keep_token(token)
-    g.pop("_login_user", None)  # read afresh, with the seat
-    g.pop("csrf_token", None)  # that of the stranger's session, which is gone
+    g.pop("_login_user", None)  # Reload the user with the seat.
+    g.pop("csrf_token", None)  # The anonymous session's token is no longer valid.
     fields = [(name, value) for name, value in again.fields if name != SEAT_FIELD]
     return render_template(
         "identity/send_again.html", kept=again, fields=fields, seat=seat_id, seat_name=SEAT_FIELD
@@ -280,12 +280,12 @@ def offer_again(again: Kept, entered: identity.SessionGrant) -> ResponseReturnVa
 
 @public(bp, "/sign-out", methods=["POST"])
 def sign_out() -> ResponseReturnValue:
-    """End this session."""
-    shown = language() if current_user.is_authenticated else session.get("language")
+    """End the current session."""
+    page_language = language() if current_user.is_authenticated else session.get("language")
     if current_user.is_authenticated:
         db.run(identity.sign_out, current_actor(), token=signed_in().token)
         logout_user()
     session.clear()
-    if shown:
-        session["language"] = shown  # the sign-in page is for the same eyes
+    if page_language:
+        session["language"] = page_language  # Keep the user's language for the sign-in page.
     return flash_and_redirect(msg("You have signed out."), "identity.sign_in")

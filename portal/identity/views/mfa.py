@@ -1,4 +1,4 @@
-"""Pages for second factors: being led to set one up or to give it, and what the account page changes."""
+"""Pages for enrolling, providing and managing second factors."""
 
 from __future__ import annotations
 
@@ -44,66 +44,68 @@ _DEVICES = {
     "CrOS": "Chromebook",
     "Linux": "Linux",
 }
-"""What a browser says of its device, and how people call it."""
+"""User-Agent markers and the common names of their devices."""
 
 
 @route(bp, "/account/second-factor", Permission.factor_change, methods=["GET", "POST"])
 def second_factor() -> ResponseReturnValue:
-    """Set up a second factor; or give the one that there is, in a session that was begun without."""
-    has = db.read(identity.factors_held, current_actor())
+    """Enrol a second factor or, in a single-factor session, prompt for an existing one."""
+    factors = db.read(identity.factors_held, current_actor())
     form: SecondForm | SetUpForm
-    if has.has_second and not signed_in().is_strong:
+    if factors.has_second and not signed_in().is_strong:
         form = SecondForm(next=request.args.get("next", ""))
-        return _give(form, has)
+        return _give(form, factors)
     form = SetUpForm(next=request.args.get("next", "")).binds(signed_in().person_id)
-    return _set_up(form, has)
+    return _set_up(form, factors)
 
 
 @bp.app_errorhandler(SecondFactorNeeded)
 def second_factor_needed(error: SecondFactorNeeded) -> ResponseReturnValue:
-    """The same page, in answer to a form; what was sent is kept on it, and offered for sending afterwards."""
-    found = kept()
-    if wants_json() or found is None:
+    """Show the second-factor page and preserve the submitted form data for resubmission."""
+    saved_form = kept()
+    if wants_json() or saved_form is None:
         return refused(error)
-    has = db.read(identity.factors_held, current_actor())
-    given: dict[str, Any] = {"formdata": None, "next": readable_path(), "kept": found.sealed()}
-    if has.has_second:
-        return _give_page(SecondForm(**given), has, error), 403
-    form = SetUpForm(**given).binds(signed_in().person_id)
-    return _set_up_page(form, has, identity.offer(current_actor(), recovery=True), error), 403
+    factors = db.read(identity.factors_held, current_actor())
+    form_args: dict[str, Any] = {"formdata": None, "next": readable_path(), "kept": saved_form.sealed()}
+    if factors.has_second:
+        return _give_page(SecondForm(**form_args), factors, error), 403
+    form = SetUpForm(**form_args).binds(signed_in().person_id)
+    return _set_up_page(form, factors, identity.offer(current_actor(), recovery=True), error), 403
 
 
 def _onwards(form: Any, token: str) -> ResponseReturnValue:
-    """The session has its second factor: on to where the person was going, or what was typed before."""
+    """Continue to the recovered form or the next page after the session has gained a second factor."""
     keep_token(token)
-    who = signed_in()
-    if again := unsealed(form.kept.data):
-        return offer_again(again, identity.SessionGrant(token, who.session_id, who.person_id, who.language))
+    user = signed_in()
+    if saved_form := unsealed(form.kept.data):
+        return offer_again(
+            saved_form, identity.SessionGrant(token, user.session_id, user.person_id, user.language)
+        )
     return redirect(local_path(form.next.data) or url_for("desk.home"), 303)
 
 
-# --- giving it ------------------------------------------------------------------------------------------
+# --- Providing a second factor ---
 
 
 def _give(form: SecondForm, has: identity.Factors) -> ResponseReturnValue:
     refusal: PortalError | None = None
     if form.validate_on_submit():
         try:
-            entered = identity.strengthen(current_actor(), token=signed_in().token, answer=answer_of(form))
+            grant = identity.strengthen(current_actor(), token=signed_in().token, answer=answer_of(form))
         except (ValidationError, RateLimitExceeded) as error:
             refusal = told(form, error)
         else:
-            return _onwards(form, entered.token)
+            return _onwards(form, grant.token)
     status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
     return _give_page(form, has, refusal), status
 
 
 def _give_page(form: SecondForm, has: identity.Factors, refusal: PortalError | None) -> str:
-    asked = identity.SecondStep("", bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
+    step = identity.SecondStep("", bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
     return render_template(
         "identity/second.html",
         form=form,
-        asked=asked,
+        asked=step,
         refusal=refusal,
         wanted="strengthen",
         action=url_for("identity.second_factor"),
@@ -112,7 +114,7 @@ def _give_page(form: SecondForm, has: identity.Factors, refusal: PortalError | N
     )
 
 
-# --- setting it up --------------------------------------------------------------------------------------
+# --- Enrolment ---
 
 
 def _set_up(form: SetUpForm, has: identity.Factors) -> ResponseReturnValue:
@@ -133,7 +135,7 @@ def _set_up(form: SetUpForm, has: identity.Factors) -> ResponseReturnValue:
 
 
 def _kept_token(form: SetUpForm, offer: identity.Offer | None) -> str:
-    """Keep what the form brings; the session's new token."""
+    """Store the submitted factor and return the session's new token."""
     if offer is None:
         raise Conflict(msg("This page was open for too long. Scan the new square below."))
     if not form.new_passkey.data and not form.new_code.data:
@@ -153,8 +155,8 @@ def _kept_token(form: SetUpForm, offer: identity.Offer | None) -> str:
 
 
 def device(act: Actor) -> str:
-    """By what a new passkey is known at first: the kind of device that its browser says it runs on."""
-    return next((name for mark, name in _DEVICES.items() if mark in (act.user_agent or "")), "Passkey")
+    """Return the default name of a new passkey: the device type from the User-Agent header."""
+    return next((name for marker, name in _DEVICES.items() if marker in (act.user_agent or "")), "Passkey")
 
 
 def _set_up_page(
@@ -164,18 +166,18 @@ def _set_up_page(
     refusal: PortalError | None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
-    again: Kept | None = unsealed(form.kept.data)
+    saved_form: Kept | None = unsealed(form.kept.data)
     form.sealed.data = offer.sealed
-    square = Markup(totp.square(identity.app_address(current_actor(), offer, signed_in().email)))  # noqa: S704
+    qr_code = Markup(totp.square(identity.app_address(current_actor(), offer, signed_in().email)))  # noqa: S704
     return render_template(
         "identity/second_factor.html",
         form=form,
         has=has,
         offer=offer,
-        square=square,
+        square=qr_code,
         refusal=refusal,
         problems=problems,
-        kept=again,
+        kept=saved_form,
         place=identity.here(),
         secret=totp.grouped(offer.secret),
     )
@@ -183,17 +185,17 @@ def _set_up_page(
 
 @route(bp, "/account/recovery-codes/text", Permission.factor_change, methods=["POST"])
 def recovery_text() -> ResponseReturnValue:
-    """The recovery codes of the page that is open, as a text file. Stores nothing."""
+    """Download the recovery codes shown on the current page as a text file. Stores nothing."""
     offer = identity.offered(current_actor(), request.form.get("sealed", ""))
     if offer is None or not offer.recovery:
         raise Conflict(msg("This page was open for too long. Make new recovery codes."))
-    head = msg("Recovery codes for %(email)s. Each works once.", email=signed_in().email)
-    text = "\r\n".join([head.render(signed_in().language), "", *offer.recovery, ""])
+    heading = msg("Recovery codes for %(email)s. Each works once.", email=signed_in().email)
+    text = "\r\n".join([heading.render(signed_in().language), "", *offer.recovery, ""])
     headers = {"Content-Disposition": as_file("rensho-recovery-codes.txt")}
     return Response(text, mimetype="text/plain", headers=headers)
 
 
-# --- the account page -----------------------------------------------------------------------------------
+# --- Account page actions ---
 
 
 def _changed(sentence: LazyMessage) -> ResponseReturnValue:
@@ -201,7 +203,7 @@ def _changed(sentence: LazyMessage) -> ResponseReturnValue:
 
 
 def _proved() -> Actor:
-    """The act with the proof that the form brings, for a change of one's factors."""
+    """Return the actor with the form's step-up proof for changing factors."""
     form = FactorForm().binds(signed_in().person_id)
     if not form.validate():
         raise Conflict(msg("The form was not complete. Load the page again."))
@@ -209,13 +211,13 @@ def _proved() -> Actor:
 
 
 def _needed() -> bool:
-    """Whether the signed-in person has to keep a second factor."""
+    """Return whether the signed-in user must keep a second factor."""
     return get_hooks().needs_second_factor(signed_in().person_id)
 
 
 @route(bp, "/account/passkeys/<passkey_id>/name", Permission.own_account_use, methods=["POST"])
 def rename_passkey(passkey_id: str) -> ResponseReturnValue:
-    """Give a passkey another name."""
+    """Rename a passkey."""
     form = RenameForm()
     if not _is_id(passkey_id):
         raise NotFound
@@ -225,7 +227,7 @@ def rename_passkey(passkey_id: str) -> ResponseReturnValue:
 
 @route(bp, "/account/passkeys/<passkey_id>/remove", Permission.factor_change, methods=["POST"])
 def remove_passkey(passkey_id: str) -> ResponseReturnValue:
-    """Accept a passkey no more."""
+    """Revoke a passkey."""
     if not _is_id(passkey_id):
         raise NotFound
     act, needed = _proved(), _needed()
@@ -237,7 +239,7 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
 
 @route(bp, "/account/app/remove", Permission.factor_change, methods=["POST"])
 def remove_app() -> ResponseReturnValue:
-    """Take the authenticator app away."""
+    """Remove the authenticator app."""
     act, needed = _proved(), _needed()
     db.run(identity.remove_app, act, session_id=signed_in().session_id, needed=needed)
     return _changed(msg("The authenticator app is removed; your other browsers are signed out."))
@@ -245,14 +247,14 @@ def remove_app() -> ResponseReturnValue:
 
 @route(bp, "/account/recovery-codes", Permission.factor_change, methods=["POST"])
 def recovery_codes() -> ResponseReturnValue:
-    """Make new recovery codes, and show them this once."""
+    """Generate new recovery codes and show them once."""
     offer = db.run(identity.renew_recovery_codes, _proved())
     return render_template("identity/recovery_codes.html", offer=offer)
 
 
 @public(bp, "/inbox/authenticator")
 def authenticator() -> ResponseReturnValue:
-    """The codes that the phones of the demonstration's people would show; nowhere else."""
+    """Show the demo users' current TOTP codes. Available only in the demo."""
     if not is_demo_available():
         raise NotFound
     act = current_actor()

@@ -1,4 +1,4 @@
-"""Pages that keep an account safe: a lost password, another address, one's sessions, what happened."""
+"""Account security pages: password reset, email change, sessions and activity history."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ _ADDRESS = {"autocomplete": "username", "type": "email", "inputmode": "email"}
 
 
 class AskForm(Form):
-    """Whose password is to be set."""
+    """A request for a password reset link."""
 
     email = StringField(_l("E-mail address"), [InputRequired(), Length(max=320)], render_kw=_ADDRESS)
 
 
 class ResetForm(Form):
-    """The new password."""
+    """The new password, set through a reset link."""
 
     new = PasswordField(
         _l("New password"), [InputRequired(), Length(max=4096)], render_kw={"autocomplete": "new-password"}
@@ -53,13 +53,13 @@ class ResetForm(Form):
 
 
 class EndSessionForm(StepUpForm):
-    """The question whether another browser is to be signed out."""
+    """Step-up confirmation for signing out another browser."""
 
     permission = Permission.session_end
 
 
 class AddressForm(StepUpForm):
-    """Another e-mail address."""
+    """A request to change the email address."""
 
     email = StringField(
         _l("New e-mail address"),
@@ -77,12 +77,12 @@ def _problems(form: Form, error: PortalError) -> tuple[FieldError, ...]:
     )
 
 
-# --- a forgotten password -------------------------------------------------------------------------
+# --- Password reset ---
 
 
 @public(bp, "/reset", methods=["GET", "POST"])
 def ask_reset() -> ResponseReturnValue:
-    """Ask for a link by which another password can be set. The answer is the same for every address."""
+    """Request a password reset link. The response is the same for every email address."""
     form = AskForm()
     problems: tuple[FieldError, ...] = ()
     refusal = None
@@ -100,13 +100,13 @@ def ask_reset() -> ResponseReturnValue:
 
 @public(bp, "/reset/sent")
 def reset_sent() -> ResponseReturnValue:
-    """What to expect after asking."""
+    """Explain what happens after a reset request."""
     return render_template("identity/reset_sent.html")
 
 
 @public(bp, "/reset/<token>", methods=["GET", "POST"])
 def reset(token: str) -> ResponseReturnValue:
-    """Set another password by the link of a mail. Looking changes nothing, for mail scanners look."""
+    """Set a new password with an emailed link. GET changes nothing, because mail scanners open links."""
     act = current_actor()
     view = _by_link(act, token)
     form = ResetForm()
@@ -127,12 +127,12 @@ def reset(token: str) -> ResponseReturnValue:
 
 
 def _by_link(act: Actor, token: str) -> identity.ResetView:
-    """Whose password the link sets."""
+    """Return the account that a reset link belongs to."""
     return behind_link(act, identity.read_reset, token)
 
 
 def behind_link(act: Actor, read: Callable[..., Found], token: str) -> Found:
-    """What *read* finds behind a mailed link. Links that are none are counted, so that nobody tries many."""
+    """Look up an emailed link's token with *read*. Invalid tokens count against the rate limit."""
     limits = rate_limits.limits("link", act)
     db.read(rate_limits.check, act, limits=limits)
     try:
@@ -143,26 +143,29 @@ def behind_link(act: Actor, read: Callable[..., Found], token: str) -> Found:
 
 
 def secretive(answer: ResponseReturnValue) -> Response:
-    """*answer*, of a page whose address is a secret: no request that comes of it names the address.
+    """Set a Referrer-Policy that stops a page's secret URL from leaking in the Referer header.
 
-    Not ``no-referrer``: over HTTPS the check of a form's token wants to see the origin.
+    ``no-referrer`` cannot be used, because the CSRF check needs the origin over HTTPS.
     """
     response = current_app.make_response(answer)
     response.headers["Referrer-Policy"] = "strict-origin"
     return response
 
 
-# --- one's sessions -------------------------------------------------------------------------------
+# --- Sessions ---
 
 
 def parts() -> dict[str, Any]:
-    """What these pages add to the page of the account."""
+    """Return the template context for the security sections of the account page."""
     act = current_actor()
     sessions = db.read(identity.list_sessions, act)
     return {
         "sessions": sessions,
         "this": signed_in().session_id,
-        "ending": {one.id: EndSessionForm(formdata=None).binds(one.id) for one in sessions},
+        "ending": {
+            browser_session.id: EndSessionForm(formdata=None).binds(browser_session.id)
+            for browser_session in sessions
+        },
         "ending_others": EndSessionForm(formdata=None).binds(identity.OTHERS),
         "factor_words": FACTOR_WORDS,
         "events": db.read(identity.account_events, act)[:5],
@@ -177,12 +180,12 @@ FACTOR_WORDS: dict[FactorKind, LazyMessage] = {
     FactorKind.recovery: msg("Recovery code"),
     FactorKind.oidc: msg("Company’s account"),
 }
-"""With what a session was begun."""
+"""Labels for the factors that a session was authenticated with."""
 
 
 @route(bp, "/account/sessions/<session_id>/end", Permission.own_account_use, methods=["POST"])
 def end_session(session_id: str) -> ResponseReturnValue:
-    """End one of one's own sessions; for another than this one it takes a proof."""
+    """End one of the user's sessions. Ending any but the current one requires step-up authentication."""
     if session_id == signed_in().session_id:
         db.run(identity.sign_out, current_actor(), token=signed_in().token)
         logout_user()
@@ -194,18 +197,18 @@ def end_session(session_id: str) -> ResponseReturnValue:
 
 @route(bp, "/account/sessions/end", Permission.own_account_use, methods=["POST"])
 def end_others() -> ResponseReturnValue:
-    """End all of one's own sessions but this one."""
+    """End all of the user's other sessions."""
     act = EndSessionForm().binds(identity.OTHERS).prove()
     db.run(identity.revoke_others, act, but=signed_in().session_id)
     return flash_and_redirect(msg("All your other browsers are signed out."), "identity.account")
 
 
-# --- another address ------------------------------------------------------------------------------
+# --- Email address changes ---
 
 
 @route(bp, "/account/email", Permission.own_account_use, methods=["GET", "POST"])
 def address() -> ResponseReturnValue:
-    """Have a link sent to another address, which then becomes that of the account."""
+    """Send a confirmation link to a new email address."""
     form = AddressForm().binds(signed_in().person_id)
     problems: tuple[FieldError, ...] = ()
     refusal = None
@@ -224,18 +227,18 @@ def address() -> ResponseReturnValue:
 
 @route(bp, "/account/email/<token>", Permission.own_account_use, methods=["GET", "POST"])
 def new_address(token: str) -> ResponseReturnValue:
-    """Take the new address, by the link that was mailed to it. Looking changes nothing."""
+    """Confirm a new email address with the link sent to it. GET changes nothing."""
     act = current_actor()
     email = db.read(identity.read_new_address, act, token=token)
     form = Form()
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
-            entered = db.run(identity.change_address, act, token=token, session_token=signed_in().token)
+            grant = db.run(identity.change_address, act, token=token, session_token=signed_in().token)
         except Conflict as error:
             problems = _problems(form, error)
         else:
-            keep_token(entered.token)
+            keep_token(grant.token)
             return flash_and_redirect(msg("Your e-mail address has been changed."), "identity.account")
     page = render_template(
         "identity/new_address.html", form=form, problems=problems, email=email, token=token
@@ -243,7 +246,7 @@ def new_address(token: str) -> ResponseReturnValue:
     return secretive((page, 422 if request.method == "POST" else 200))
 
 
-# --- what happened --------------------------------------------------------------------------------
+# --- Activity history ---
 
 _KIND = identity.EventKind
 EVENT_WORDS: dict[identity.EventKind, LazyMessage] = {
@@ -267,7 +270,7 @@ EVENT_WORDS: dict[identity.EventKind, LazyMessage] = {
 
 @route(bp, "/account/events", Permission.own_account_use)
 def account_events() -> ResponseReturnValue:
-    """What happened with one's own account, as far as it is kept."""
+    """Show the user's account activity."""
     return render_template(
         "identity/events.html",
         events=db.read(identity.account_events, current_actor()),

@@ -1,4 +1,4 @@
-"""Pages of the sign-in with a company's account: finding it, going there, coming back, one's own links."""
+"""Single sign-on pages: provider lookup, redirect, callback and linked accounts."""
 
 from __future__ import annotations
 
@@ -37,11 +37,11 @@ from portal.web.parameters import local_path
 from portal.web.responses import flash_and_redirect, refused, wants_json
 
 _BROWSER = "oidc"
-"""Where the cookie holds the secret that binds a sign-in to this browser."""
+"""Session key of the secret that binds a sign-in to this browser."""
 
 
 def setup() -> identity.Setup:
-    """What the sign-in needs of the settings; on one's own machine a provider may be there too."""
+    """Return the current application's single sign-on settings."""
     settings: Settings = current_app.extensions["rensho-settings"]
     return identity.setup_of(settings)
 
@@ -51,23 +51,23 @@ def _registry() -> identity.Registry:
 
 
 def _browser() -> str:
-    """The secret of this browser, made where it has none yet."""
+    """Return this browser's secret, creating it if necessary."""
     return str(session.setdefault(_BROWSER, secrets.token_urlsafe(32)))
 
 
 @bp.app_errorhandler(OidcError)
 def not_believed(error: OidcError) -> ResponseReturnValue:
-    """A sign-in that is refused: what is wrong, and what to do."""
+    """Show why single sign-on failed and what to do next."""
     if wants_json():
         return refused(error)
     return render_template("identity/oidc_refused.html", refusal=error, at=datetime.now(UTC)), error.status
 
 
-# --- finding one's company, going there, coming back ----------------------------------------------
+# --- Provider lookup, redirect and callback ---
 
 
 class CompanyForm(Form):
-    """Whose provider it is: an e-mail address at work, or its domain."""
+    """Provider lookup by work email address or domain."""
 
     address = StringField(
         _l("Your e-mail address at work"),
@@ -79,21 +79,21 @@ class CompanyForm(Form):
 
 @public(bp, "/oidc", methods=["GET", "POST"])
 def company() -> ResponseReturnValue:
-    """Find one's company. The answer is a page with a link: a form may not lead elsewhere (CSP)."""
+    """Look up the user's provider and show a link to it. The CSP forbids forms that lead off-site."""
     form = CompanyForm(next=request.args.get("next", ""))
-    found: tuple[identity.ProviderView, ...] | None = None
+    providers: tuple[identity.ProviderView, ...] | None = None
     refusal: PortalError | None = None
     if form.validate_on_submit():
         act = current_actor()
         try:
             login.count(act)
-            found = db.read(identity.speaking_for, act, address=form.address.data)
+            providers = db.read(identity.speaking_for, act, address=form.address.data)
         except RateLimitExceeded as error:
             refusal = error
     page = render_template(
         "identity/company.html",
         form=form,
-        found=found,
+        found=providers,
         refusal=refusal,
         next_page=local_path(form.next.data) or "",
     )
@@ -102,7 +102,7 @@ def company() -> ResponseReturnValue:
 
 @public(bp, "/oidc/<provider_id>/start")
 def oidc_start(provider_id: str) -> ResponseReturnValue:
-    """Send this browser to the provider. With an invitation's token, to accept it."""
+    """Redirect to the provider to sign in or, given an invitation token, to accept the invitation."""
     token, next_page = request.args.get("invitation", ""), local_path(request.args.get("next")) or ""
     if current_user.is_authenticated:
         if token:
@@ -110,7 +110,7 @@ def oidc_start(provider_id: str) -> ResponseReturnValue:
         return redirect(next_page or url_for("desk.home"), 303)
     if _is_head():
         return redirect(identity.would_lead_to(current_actor(), provider_id=provider_id, setup=setup()), 303)
-    address = identity.begin(
+    url = identity.begin(
         current_actor(),
         provider_id=provider_id,
         browser=_browser(),
@@ -118,26 +118,26 @@ def oidc_start(provider_id: str) -> ResponseReturnValue:
         next_page=next_page,
         invitation=identity.token_hash(token) if token else "",
     )
-    return redirect(address, 303)
+    return redirect(url, 303)
 
 
 @route(bp, "/oidc/<provider_id>/again", Permission.own_account_use)
 def oidc_again(provider_id: str) -> ResponseReturnValue:
-    """Send this browser to the provider with which it signed in, to prove it there once more."""
+    """Redirect to the session's provider to reauthenticate."""
     act = current_actor()
     if _is_head():
-        address = identity.would_lead_to(act, provider_id=provider_id, setup=setup(), again=True)
+        url = identity.would_lead_to(act, provider_id=provider_id, setup=setup(), again=True)
     else:
-        address = identity.begin_again(act, provider_id=provider_id, setup=setup(), browser=_browser())
-    return redirect(address, 303)
+        url = identity.begin_again(act, provider_id=provider_id, setup=setup(), browser=_browser())
+    return redirect(url, 303)
 
 
 @public(bp, "/oidc/<provider_id>/callback")
 def oidc_callback(provider_id: str) -> ResponseReturnValue:
-    """The browser comes back from the provider."""
+    """Handle the redirect back from the provider."""
     if _is_head():
         raise OidcError("state")
-    came = identity.finish(
+    result = identity.finish(
         current_actor(),
         provider_id=provider_id,
         response=_response(),
@@ -146,48 +146,48 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
         registry=_registry(),
         token=signed_in().token if current_user.is_authenticated else "",
     )
-    if came.again and came.entered is not None:
-        keep_token(came.entered.token)
-        sentence = msg("You have signed in again. Go back to the page from which you came, or go on here.")
-        return flash_and_redirect(sentence, "identity.second_factor")
-    if came.entered is None:
+    if result.again and result.entered is not None:
+        keep_token(result.entered.token)
+        message = msg("You have signed in again. Go back to the page from which you came, or go on here.")
+        return flash_and_redirect(message, "identity.second_factor")
+    if result.entered is None:
         return flash_and_redirect(msg("Your company’s account is linked."), "identity.company_links")
-    enter(came.entered)
-    if came.accepted:
+    enter(result.entered)
+    if result.accepted:
         return flash_and_redirect(msg("Welcome. Your seat is ready."), "desk.home")
-    return redirect(local_path(came.next) or url_for("desk.home"), 303)
+    return redirect(local_path(result.next) or url_for("desk.home"), 303)
 
 
 def _is_head() -> bool:
-    """Whether a program looks the link over, which must begin no sign-in and use none up.
+    """Return whether this is a HEAD request, such as a link scanner's, which must not start or use a sign-in.
 
-    Asked of the request as it came: elsewhere a HEAD is handled as its GET (`read_head_as_get`). A HEAD is
-    answered as a GET would be of which nothing follows; on the way back always as one whose state is not
-    known, so that it tells nobody whether a state is.
+    This reads the WSGI environment, because `read_head_as_get` presents HEAD as GET elsewhere. A HEAD request
+    is answered like a GET without side effects. The callback always answers it as an unknown state, so it
+    cannot be used to test whether a state is valid.
     """
     return str(request.environ["REQUEST_METHOD"]) == "HEAD"
 
 
 def _response() -> identity.Response:
-    """The parameters of the way back; `OidcError` where one is there twice (RFC 6749 §3.1)."""
+    """Parse the callback's parameters. Raises `OidcError` if one is repeated (RFC 6749 §3.1)."""
     names = ("state", "code", "iss", "error", "error_description")
     if any(len(request.args.getlist(name)) > 1 for name in names):
         raise OidcError("parameters")
-    given = request.args
+    args = request.args
     return identity.Response(
-        given.get("state", ""),
-        given.get("code"),
-        given.get("iss"),
-        given.get("error"),
-        given.get("error_description", ""),
+        args.get("state", ""),
+        args.get("code"),
+        args.get("iss"),
+        args.get("error"),
+        args.get("error_description", ""),
     )
 
 
-# --- one's own links ------------------------------------------------------------------------------
+# --- Linked accounts ---
 
 
 class LinkForm(StepUpForm):
-    """A link to a company's account, to be made or taken back."""
+    """Step-up confirmation for linking or unlinking a company account."""
 
     permission = Permission.link_change
 
@@ -196,21 +196,21 @@ def _links(
     problems: tuple[FieldError, ...] = (), form: Form | None = None, status: int = 200
 ) -> ResponseReturnValue:
     act = current_actor()
-    mine = db.read(identity.links, act)
-    linked = {one.provider_id for one in mine}
-    offered = [one for one in _own_providers() if one.id not in linked]
+    links = db.read(identity.links, act)
+    linked = {link.provider_id for link in links}
+    offered = [provider for provider in _own_providers() if provider.id not in linked]
     page = render_template(
         "identity/company_links.html",
         problems=problems,
         form=form or LinkForm(formdata=None),
-        links=[(one, LinkForm(formdata=None).binds("unlink", one.id)) for one in mine],
-        offered=[(one, LinkForm(formdata=None).binds("link", one.id)) for one in offered],
+        links=[(link, LinkForm(formdata=None).binds("unlink", link.id)) for link in links],
+        offered=[(provider, LinkForm(formdata=None).binds("link", provider.id)) for provider in offered],
     )
     return page, status
 
 
 def _own_providers() -> tuple[identity.ProviderView, ...]:
-    """The providers in use of the companies at which one has a seat."""
+    """Return the enabled providers of the members at which the user has a seat."""
     act = current_actor()
     seats = db.read(lambda session, act: _registry().seats(session, act.person_id or ""), act)
     return db.read(identity.in_use, act, member_ids=list(seats))
@@ -218,7 +218,7 @@ def _own_providers() -> tuple[identity.ProviderView, ...]:
 
 @route(bp, "/account/company", Permission.link_change)
 def company_links() -> ResponseReturnValue:
-    """The company accounts that one signs in with."""
+    """List the user's linked company accounts."""
     return _links()
 
 
@@ -232,21 +232,21 @@ def _problems(form: LinkForm, error: PortalError) -> tuple[FieldError, ...]:
 
 @route(bp, "/account/company/<provider_id>/link", Permission.link_change, methods=["POST"])
 def company_link(provider_id: str) -> ResponseReturnValue:
-    """Prove it, then go on at the provider by a link."""
+    """Check step-up authentication, then show a link to the provider."""
     form = LinkForm().binds("link", provider_id)
     try:
-        address = identity.begin_link(
+        url = identity.begin_link(
             form.prove(), provider_id=provider_id, browser=_browser(), setup=setup(), registry=_registry()
         )
     except (ValidationError, ProofNeeded, RateLimitExceeded) as error:
         return _links(_problems(form, error), form, error.status)
-    (provider,) = [one for one in _own_providers() if one.id == provider_id]
-    return render_template("identity/company_go.html", provider=provider, address=address)
+    (provider,) = [candidate for candidate in _own_providers() if candidate.id == provider_id]
+    return render_template("identity/company_go.html", provider=provider, address=url)
 
 
 @route(bp, "/account/company/links/<link_id>/unlink", Permission.link_change, methods=["POST"])
 def company_unlink(link_id: str) -> ResponseReturnValue:
-    """Take a link back."""
+    """Unlink a company account."""
     form = LinkForm().binds("unlink", link_id)
     try:
         db.run(identity.unlink, form.prove(), link_id=link_id)
