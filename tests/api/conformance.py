@@ -1,7 +1,7 @@
-"""``python -m tests.api.conformance [CASES [URL of an empty database]]``: Schemathesis with all its checks.
+"""``python -m tests.api.conformance [CASES [EMPTY_DATABASE_URL]]``: run Schemathesis with all checks.
 
-It runs with one seed after the other until so many cases (20,000) were tried, and prints what each
-operation answered: a run that is refused everywhere would find nothing.
+It runs with successive seeds until CASES (default 20,000) have been tried. It prints each operation's status
+codes, because a run in which every request is rejected would find nothing.
 """
 
 import json
@@ -27,7 +27,7 @@ from portal.core.ids import new_id
 from tests.api import scenario
 
 SLOW = 2.0
-"""Seconds that no request of the long run may take."""
+"""Maximum seconds for any request in the long run."""
 SETTINGS = """
 [checks]
 # No schema says a check digit (422) or a version (412). What fits the schema must never be called malformed (400),
@@ -40,11 +40,11 @@ missing_required_header.expected-statuses = [401, 428]
 
 @dataclass
 class Counts:
-    """Cases as Schemathesis counts them, and the statuses that the portal gave, by operation."""
+    """The number of Schemathesis cases, and the response statuses by operation."""
 
     cases: int = 0
     slowest: tuple[float, str] = (0.0, "")
-    """Seconds, and the operation."""
+    """Seconds and operation name."""
     statuses: defaultdict[str, Counter[int]] = field(default_factory=lambda: defaultdict(Counter))
 
     @property
@@ -66,11 +66,10 @@ def _counting(app: Flask, counts: Counts):
 
     def application(environ, start):
         number, name, begun = next(numbers), "", time.monotonic()
-        environ["REMOTE_ADDR"] = (
-            f"127.1.{number // 250 % 250}.{1 + number % 250}"  # no limit of attempts is met
-        )
+        environ["REMOTE_ADDR"] = f"127.1.{number // 250 % 250}.{1 + number % 250}"  # Avoids rate limits.
         if number % 10 and re.fullmatch(KEY, environ.get("HTTP_IDEMPOTENCY_KEY", "")):
-            environ["HTTP_IDEMPOTENCY_KEY"] = new_id()  # it draws the same few keys, and would get no further
+            # Schemathesis reuses a few keys, which would only replay.
+            environ["HTTP_IDEMPOTENCY_KEY"] = new_id()
         with suppress(HTTPException):
             name = app.url_map.bind_to_environ(environ).match()[0].removeprefix("v1.")
 
@@ -85,22 +84,31 @@ def _counting(app: Flask, counts: Counts):
 
 
 def _settings() -> str:
-    """With values that mean something, mixed among those that are drawn."""
+    """Return the Schemathesis configuration, which mixes real values with generated ones."""
     past, soon = scenario.now().at, scenario.now().at + timedelta(days=5)
-    known = {f"path.{part}": some for part, some in scenario.things().items()}
-    known |= {f"body.{name}": [past.isoformat()] for name in ("at", "captured_at", "received_at")}
-    known |= {"header.If-Match": ["*"], "body.deadline": [soon.isoformat()], "body.brief": [scenario.brief()]}
-    known |= {"body.file.content": ["bmFtZSxjYXRlZ29yeQpLdW1vIFRveXMsZmlsbQo="], "body.rule": ["1", "2/3"]}
+    dictionaries = {f"path.{part}": values for part, values in scenario.things().items()}
+    dictionaries |= {f"body.{name}": [past.isoformat()] for name in ("at", "captured_at", "received_at")}
+    dictionaries |= {
+        "header.If-Match": ["*"],
+        "body.deadline": [soon.isoformat()],
+        "body.brief": [scenario.brief()],
+    }
+    dictionaries |= {
+        "body.file.content": ["bmFtZSxjYXRlZ29yeQpLdW1vIFRveXMsZmlsbQo="],
+        "body.rule": ["1", "2/3"],
+    }
     lines = [
-        f"[dictionaries.d{n}]\nvalues = {json.dumps(some, ensure_ascii=False)}"
-        for n, some in enumerate(known.values())
+        f"[dictionaries.d{n}]\nvalues = {json.dumps(values, ensure_ascii=False)}"
+        for n, values in enumerate(dictionaries.values())
     ]
-    bound = [f'"{name}" = {{ dictionary = "d{n}", probability = 0.8 }}' for n, name in enumerate(known)]
+    bound = [
+        f'"{name}" = {{ dictionary = "d{n}", probability = 0.8 }}' for n, name in enumerate(dictionaries)
+    ]
     return "\n".join([SETTINGS, *lines, "[parameters]", *bound])
 
 
 def run(app: Flask, folder: Path, counts: Counts, *options: str) -> subprocess.CompletedProcess[str]:
-    """One run against *app* on loopback; *counts* grow."""
+    """Run Schemathesis once against *app* on loopback, and add the results to *counts*."""
     (folder / "schemathesis.toml").write_text(_settings(), "utf-8")
     with scenario.served(_counting(app, counts)) as url:
         done = subprocess.run(

@@ -1,4 +1,4 @@
-"""One portal for all tests of the API; each finds it as it was made."""
+"""Fixtures for API tests: one portal, reset to its initial state for each test."""
 
 import shutil
 
@@ -18,12 +18,12 @@ def made_once(tmp_path_factory):
     app = scenario.filled(folder)
     app.testing, app.test_client_class = True, ProofingClient
     vouch(app)
-    shutil.copytree(folder / "keys", folder / "keys-then")  # the log's key remembers what it has signed
-    found = app, folder, db.current(), mailer.current()
+    shutil.copytree(folder / "keys", folder / "keys-then")  # The log key stores what it has signed.
+    state = app, folder, db.current(), mailer.current()
     mailer.configure(before)
     db.use(None)
-    yield found
-    found[2].dispose()
+    yield state
+    state[2].dispose()
 
 
 @pytest.fixture
@@ -37,11 +37,11 @@ def portal(made_once, database):
 
 @pytest.fixture
 def api(portal):
-    """A program of a case manager, with every scope."""
+    """Return an API client with a case manager's token that has every scope."""
     return scenario.program(portal)
 
 
 @pytest.fixture
 def empty(made_once, database):
-    """The application on an empty database of each kind."""
+    """Return the application on an empty database of each kind."""
     return made_once[0]

@@ -1,4 +1,4 @@
-"""What the API is tried on: the demonstration with one letter out and a second under vote."""
+"""Fixture data for API tests: the demo with one issued letter and a second under vote."""
 
 import threading
 from collections.abc import Iterator
@@ -43,7 +43,7 @@ def brief() -> str:
 
 
 def filled(folder: Path, url: str = "") -> Flask:
-    """The application, on SQLite unless *url* names an empty database; that is in use."""
+    """Create the application with its data, on SQLite or the empty database at *url*, now current."""
     url = url or f"sqlite:///{folder / 'rensho.db'}"
     app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40, demo=True))
     db.migrate(db.current())
@@ -65,20 +65,20 @@ def column(query: str) -> list:
 
 
 def things() -> dict[str, list[str]]:
-    """What may stand for each part of a path, the oldest first."""
-    found = {part: column(f"SELECT id FROM {table} ORDER BY id") for part, table in TABLES.items()}
-    return found | {
+    """Return the existing values of each path parameter, oldest first."""
+    ids = {part: column(f"SELECT id FROM {table} ORDER BY id") for part, table in TABLES.items()}
+    return ids | {
         "reference": column("SELECT reference FROM letter_issue ORDER BY id"),
         "edition": ["public"],
     }
 
 
 def address(operation: Operation) -> str:
-    return PREFIX + operation.path.format(**{part: some[0] for part, some in things().items()})
+    return PREFIX + operation.path.format(**{part: values[0] for part, values in things().items()})
 
 
 def colleague(*roles: Role, member_id: str | None = None) -> Actor:
-    """One more of the staff, or of a member."""
+    """Create another staff user, or a user of *member_id*, and return their actor."""
     person = db.run(
         identity.create_person, now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en"
     )
@@ -89,7 +89,7 @@ def colleague(*roles: Role, member_id: str | None = None) -> Actor:
 
 
 def token(act: Actor | None = None, **kw) -> tokens.Made:
-    """With every scope, of a new case manager, unless it is said otherwise."""
+    """Create an API token, by default with every scope and for a new case manager."""
     given = {"name": "Statistics", "valid_for": timedelta(days=9), "scopes": list(Scope)} | kw
     return db.run(tokens.create, act or colleague(), **given)
 
@@ -107,7 +107,7 @@ class _Quiet(WSGIRequestHandler):
 
 @contextmanager
 def running(server) -> Iterator[str]:
-    """The address at which *server* answers meanwhile."""
+    """Run *server* in a thread and yield its URL."""
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
     thread.start()
     try:

@@ -1,4 +1,4 @@
-"""An association of any size in the midst of a vote, made through the use cases, and its ten main pages."""
+"""Build an association of any size with an open vote, through the use cases, for benchmarks."""
 
 import pickle
 import random
@@ -18,12 +18,12 @@ from tests.faults.coalition import Coalition, Seated, acting, assemble, portal_o
 from tests.works.measure import KANJI
 
 PUBLISHERS: Final = 10
-"""So many members have nine tenths of all works, as a few publishers do."""
+"""Number of large members, such as publishers, that own nine tenths of all works."""
 
 
 @dataclass(frozen=True)
 class Size:
-    """How many members there are, and how many works they list between them."""
+    """The number of members and their total number of works."""
 
     members: int
     works: int
@@ -32,7 +32,7 @@ class Size:
         return f"{self.members:,} members and {self.works:,} works"
 
     def of(self, number: int) -> int:
-        """How many works the member with this number has; the large ones come last."""
+        """Return the number of works of the member with this index. The large members come last."""
         large = min(PUBLISHERS, self.members // 2)
         each = self.works * 9 // 10 // large
         if number >= self.members - large:
@@ -41,7 +41,7 @@ class Size:
         return even + (number < rest)
 
     def listed(self, number: int) -> str:
-        """Its list as CSV. One work in a thousand stands in its neighbour's list too."""
+        """Return a member's works list as CSV. One work in a thousand is also in an adjacent member's."""
         chance = random.Random(number)
         titles = (
             f"共同製作{number // 2}の{place}" if place % 1_000 == 99 else "".join(chance.choices(KANJI, k=8))
@@ -56,13 +56,13 @@ SMALL, LARGEST, TRIAL = Size(36, 2_000), Size(2_000, 1_000_000), Size(4, 40)
 
 
 def settings(folder: Path, size: Size) -> dict[str, str]:
-    """Those of the installation of this size in *folder*."""
+    """Return the environment variables of the installation of this size in *folder*."""
     return {"RENSHO_DATA": str(folder / f"association-{size.members}"), "RENSHO_SECRET_KEY": "x" * 40}
 
 
 @contextmanager
 def installed(folder: Path, size: Size) -> Iterator[tuple[Flask, Coalition]]:
-    """That installation, in use; made if it is not there, which takes minutes for the largest."""
+    """Open the installation, creating it if necessary. The largest takes minutes to create."""
     notes = Path(settings(folder, size)["RENSHO_DATA"], "coalition.pickle")
     notes.parent.mkdir(exist_ok=True)
     with portal_of(settings(folder, size)) as app:
@@ -73,16 +73,16 @@ def installed(folder: Path, size: Size) -> Iterator[tuple[Flask, Coalition]]:
 
 
 def associate(app: Flask, size: Size) -> Coalition:
-    """Everybody has given works, and the first half has approved."""
+    """Create a coalition in which every member has submitted works and the first half has approved."""
     coalition = assemble(app.extensions["rensho-house"], companies=size.members, works=size.listed)
-    for one in coalition.signatories[: size.members // 2]:
-        scenario.approve(acting(one), coalition.vote)
+    for signatory in coalition.signatories[: size.members // 2]:
+        scenario.approve(acting(signatory), coalition.vote)
     return coalition
 
 
 def pages_of(coalition: Coalition) -> dict[str, tuple[str, Seated | None]]:
-    """By name, where each main page is and who looks at it; the member is a large one that has not answered."""
+    """Return each main page's path and user, by name. The member is large and has not answered."""
     with db.current().read.connect() as connection:
         campaign = connection.scalar(sa.text("SELECT id FROM campaign"))
     who = {"anonymous": None, "sakura": coalition.staff, "shota": coalition.signatories[-1]}
-    return {one.name: (one.path, who[one.visitor]) for one in ten_pages(campaign, coalition.vote)}
+    return {page.name: (page.path, who[page.visitor]) for page in ten_pages(campaign, coalition.vote)}

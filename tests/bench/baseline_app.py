@@ -1,4 +1,4 @@
-"""The least that a page can be: Flask, one query through SQLAlchemy, a table of the members in Jinja."""
+"""A minimal baseline page: Flask, one SQLAlchemy query and a Jinja table of members."""
 
 import os
 
@@ -11,7 +11,7 @@ PAGE = """<!doctype html><title>Members</title><table>
 
 
 def create() -> Flask:
-    """The application, on the database in ``RENSHO_DATA``."""
+    """Create the application on the database in ``RENSHO_DATA``."""
     app, engine = Flask("floor"), sa.create_engine(f"sqlite:///{os.environ['RENSHO_DATA']}/rensho.db")
     page = app.jinja_env.from_string(PAGE)
     query = sa.text("SELECT id, slug, reading, category, country FROM member LIMIT 50")
@@ -26,7 +26,7 @@ def create() -> Flask:
 
 
 def hello() -> Flask:
-    """Less still: one word."""
+    """Create a "hello world" application."""
     app = Flask("hello")
     app.add_url_rule("/", "hello", lambda: "hello")
     return app

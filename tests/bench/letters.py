@@ -1,4 +1,4 @@
-"""From record to PDF, against typst setting the same words in the same faces and columns (``letters.typ``)."""
+"""Benchmark PDF rendering against typst, with the same text, fonts and columns (``letters.typ``)."""
 
 import gzip
 import io
@@ -33,7 +33,7 @@ MEMBERS = named(36)
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
-    """The letter alone, then with long schedules. *folder* is empty; a *trial* only shows that it runs."""
+    """Measure a short letter, then long schedules. *folder* must be empty. A *trial* is a smoke test."""
     furnish(folder)
     yield from _short(folder, trial=trial)
     yield from _long(folder, trial=trial)
@@ -42,8 +42,8 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
 def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
     times = 1 if trial else 15
     letters = [prepared(folder, 0, number) for number in range(times + 1)]
-    own = map(call, [letters_subprocess.ours(one) for one in letters])
-    other = map(call, [letters_subprocess.typst(one) for one in letters])
+    own = map(call, [letters_subprocess.ours(letter) for letter in letters])
+    other = map(call, [letters_subprocess.typst(letter) for letter in letters])
     ours, typst = in_turn(lambda: next(own), lambda: next(other), times=times, warm=not trial)
     yield Row(
         "letter of 36 members, warm worker", ours, 0.5, "typst", typst, limit="A short letter against typst"
@@ -60,7 +60,7 @@ def _short(folder: Path, *, trial: bool) -> Iterator[Row]:
 
 def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
     few, many, times = (4, 40, 1) if trial else (10_000, 100_000, 3)
-    before = [] if trial else [prepared(folder, 36, 1)]  # by which the fonts are loaded
+    before = [] if trial else [prepared(folder, 36, 1)]  # Warm-up that loads the fonts.
     long, longest = prepared(folder, few), prepared(folder, many)
     rounds = [
         (*_alone("ours", *before, longest), *_alone("ours", *before, long), _floor(long),
@@ -76,21 +76,21 @@ def _long(folder: Path, *, trial: bool) -> Iterator[Row]:
     work, against = f"letter with {many:,} rows", f"with {few:,} rows"
     yield Row(f"{work}, time", large, 11, against, ours)
     yield Row(f"{work}, memory", large_memory, 2, against, memory)
-    once, _ = _alone("typst", *before, longest)  # it takes a minute, and gigabytes
+    once, _ = _alone("typst", *before, longest)  # Takes a minute and gigabytes.
     _check(longest, many)
     yield Row(work, Attempts([large.middle]), 0.12, "typst", Attempts([once]))
 
 
 def _alone(who: str, *letters: Path) -> tuple[float, ...]:
-    """Seconds for the last of the letters, and MB, in a new process."""
+    """Render *letters* in a new process. Return the last one's seconds and the peak memory in MB."""
     command = [sys.executable, "-m", letters_subprocess.__name__, who, *letters]
     return tuple(map(float, subprocess.check_output(command, cwd=ROOT).split()))
 
 
 def _floor(letter: Path) -> float:
-    """Seconds in which zlib packs what the pages of our PDF are made of."""
+    """Return the seconds that zlib takes to compress the content streams of our PDF."""
     streams = _streams(letter)
-    return seconds(lambda: [zlib.compress(one) for one in streams])
+    return seconds(lambda: [zlib.compress(stream) for stream in streams])
 
 
 def _streams(letter: Path) -> list[bytes]:
@@ -103,21 +103,23 @@ def pages_in(pdf: bytes) -> int:
 
 
 def _check(letter: Path, count: int) -> None:
-    """Ours has a year for every work, and typst needs about as many pages."""
+    """Assert that our PDF has a year for every work, and that typst's has about as many pages."""
     streams = _streams(letter)
-    assert sum(one.count(b"0 0 0 rg BT 1 0 0 1 491.39 ") for one in streams) == count  # where that column is
+    assert (
+        sum(stream.count(b"0 0 0 rg BT 1 0 0 1 491.39 ") for stream in streams) == count
+    )  # The year column.
     other = pages_in((letter / "typst.pdf").read_bytes())
     assert abs(other - len(streams)) <= 1 + len(streams) / 10, (other, len(streams))
 
 
-# --- the letters ----------------------------------------------------------------------------------
+# --- Example letters ---
 
 
 def example(count: int, number: int = 0) -> tuple[dict[str, Any], bytes]:
-    """Record and schedule of a letter of 36 members in English and Japanese, with *count* works.
+    """Return the record and schedule of a bilingual letter of 36 members with *count* works.
 
-    Each *number* has a reference and paragraphs of its own, as the letters of a worker have: typst would
-    answer the same document from its memory.
+    Each *number* gives a different reference and paragraphs, as real letters have. Otherwise typst would
+    serve the document from its cache.
     """
     schedule = table([_work(n, MEMBERS[n * len(MEMBERS) // count]) for n in range(count)])
     record = projection(members=MEMBERS, schedule=schedule)
@@ -131,7 +133,7 @@ def example(count: int, number: int = 0) -> tuple[dict[str, Any], bytes]:
 
 
 def _work(n: int, owner: tuple[str, str, str]) -> list[str]:
-    """No title comes twice, every tenth needs two lines, and rows are alike however many there are."""
+    """Return a work with a unique title. Every tenth needs two lines, whatever the total."""
     japanese, english, _ = owner
     title = f"硝子の港 第{n:05}話 〜{japanese[-2:]}の灯〜"
     other = f"Harbour of Glass {n:05}: {'' if n % 10 else 'The Seven Last Lanterns of '}{english.split()[0]}"
@@ -140,7 +142,7 @@ def _work(n: int, owner: tuple[str, str, str]) -> list[str]:
 
 
 def furnish(folder: Path) -> None:
-    """Puts typst's source there, and the portal's faces unpacked."""
+    """Copy the typst source and the portal's unpacked fonts to *folder*."""
     shutil.copy(Path(__file__).with_suffix(".typ"), folder)
     (folder / "fonts").mkdir()
     for packed in (*FACES.glob("Source*.gz"), *FACES.glob("*JP-*.gz")):
@@ -148,7 +150,7 @@ def furnish(folder: Path) -> None:
 
 
 def prepared(root: Path, count: int, number: int = 0) -> Path:
-    """A folder with what each typesetter is given of an `example`."""
+    """Write each typesetter's input for an `example` to a new folder, and return the folder."""
     record, schedule = example(count, number)
     letter = LayoutContext(record)
     about = pdf_letter._about(letter)
@@ -168,21 +170,21 @@ def prepared(root: Path, count: int, number: int = 0) -> Path:
 
 
 def _told(block: Any, letter: LayoutContext) -> dict[str, Any]:
-    """One of the portal's blocks, before it is measured, as ``letters.typ`` reads it."""
+    """Convert one of the portal's layout blocks to the JSON that ``letters.typ`` reads."""
     if isinstance(block, NewPage):
         return {"kind": "page"}
-    told = {"before": block.before, "after": block.after, "keep": block.keep}
+    data = {"before": block.before, "after": block.after, "keep": block.keep}
     if isinstance(block, Drawing):
         sheet = _Noting(pdf_letter._about(letter))
         block.paint(sheet, 0, 0)
-        return told | {"kind": "placed", "height": block.height, "lines": sheet.lines}
+        return data | {"kind": "placed", "height": block.height, "lines": sheet.lines}
     look = block if isinstance(block, Text) else block.look
-    told |= {"style": look.style.style, "language": look.style.language}
-    told |= {"size": look.size, "leading": look.leading}
+    data |= {"style": look.style.style, "language": look.style.language}
+    data |= {"size": look.size, "leading": look.leading}
     if isinstance(block, Text):
         text = f"{block.label} {block.text}".lstrip()
-        return told | {"kind": "words", "text": text, "tag": block.tag, "justify": block.justify}
-    return told | {
+        return data | {"kind": "words", "text": text, "tag": block.tag, "justify": block.justify}
+    return data | {
         "kind": "rows",
         "pad": look.pad,
         "gutter": look.gutter,
@@ -198,7 +200,7 @@ def _told(block: Any, letter: LayoutContext) -> dict[str, Any]:
 
 
 class _Noting(PdfCanvas):
-    """Notes the words of a block that draws itself, such as the letterhead."""
+    """A canvas that records the text of a self-drawing block, such as the letterhead."""
 
     lines: tuple[dict[str, Any], ...] = ()
 

@@ -1,7 +1,7 @@
-"""One letter in a process of its own, which loads nothing but its typesetter: for cold starts and memory.
+"""Render letters in a process that loads only one typesetter, to measure cold starts and memory.
 
-``python -m tests.bench.letters_subprocess ours|typst FOLDER…`` sets the letter of each folder (`letters.prepared`),
-and prints what the last one took in seconds, and the most memory that the process had in MB.
+``python -m tests.bench.letters_subprocess ours|typst FOLDER…`` renders the letter in each folder (see
+`letters.prepare_letter`), and prints the seconds for the last one and the peak memory in MB.
 """
 
 import json
@@ -13,8 +13,10 @@ from functools import cache
 from pathlib import Path
 
 LONG = 50_000
-"""Bytes of a schedule above which typst writes no tags. The portal tags such a one page by page; typst
-could only do so cell by cell, which is much more work."""
+"""Schedule size in bytes above which typst writes no tags.
+
+The portal tags a long schedule per page. Typst could only tag it per cell, which is much more work.
+"""
 
 
 def ours(folder: Path) -> Callable[[], bytes]:
@@ -41,7 +43,7 @@ def _compiler(root: Path):
 
 
 def megabytes() -> float:
-    """The most that this process had. On Linux `getrusage` would count what its parent had, too."""
+    """Return this process's peak memory in MB. On Linux, `getrusage` would include the parent's."""
     status = Path("/proc/self/status")
     if status.exists():
         return int(status.read_text().partition("VmHWM:")[2].split()[0]) / 1024

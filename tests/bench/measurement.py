@@ -1,4 +1,4 @@
-"""What a benchmark is made of: attempts taken in turn, and a row that sets them against a goal."""
+"""Benchmark primitives: interleaved timings, and result rows that compare them with a goal."""
 
 import gc
 import time
@@ -9,7 +9,7 @@ from statistics import median
 
 @dataclass(frozen=True)
 class Attempts:
-    """What was measured each time, in *unit* (``s``, ``MB``, ``/s``, or a thing that is counted)."""
+    """Repeated measurements in *unit*: ``s``, ``MB``, ``/s`` or the name of what is counted."""
 
     values: Sequence[float]
     unit: str = "s"
@@ -22,22 +22,22 @@ class Attempts:
     def __str__(self) -> str:
         scale, unit = (1000, "ms") if self.unit == "s" and self.middle < 1 else (1, self.unit)
         least, middle, most = (written(scale * pick(self.values)) for pick in (min, median, max))
-        said = f"{middle}{'' if unit in {'×', '/s', ''} else ' '}{unit}"
-        return said if least == most else f"{said} ({least} to {most})"
+        text = f"{middle}{'' if unit in {'×', '/s', ''} else ' '}{unit}"
+        return text if least == most else f"{text} ({least} to {most})"
 
 
 def written(number: float) -> str:
-    """With three digits that mean something; a large number whole."""
+    """Format a number with three significant digits, or as an integer if it is large."""
     return f"{number:,.0f}" if number >= 100 else f"{number:.3g}"
 
 
 @dataclass(frozen=True)
 class Row:
-    """One line of the table.
+    """A row of the benchmark table.
 
-    With *theirs*, which is *against* measured in turn with *ours*, the *goal* bounds their ratio; without,
-    it bounds *ours* in its unit. *limit* is the heading in docs/performance.md that says why it may be missed.
-    A row without a goal is there to be known.
+    If *theirs* is given (the baseline named *against*, interleaved with *ours*), *goal* bounds their ratio.
+    Otherwise it bounds *ours*, in its unit. *limit* is the heading in docs/performance.md that explains why
+    the goal may be missed. A row without a goal is informational.
     """
 
     work: str
@@ -50,7 +50,7 @@ class Row:
 
     @property
     def result(self) -> Attempts:
-        """What the goal is about. Ratios are of neighbours in time, which met the machine in the same mood."""
+        """The values that the goal applies to. Ratios pair consecutive runs, to cancel out machine load."""
         if self.theirs is None:
             return self.ours
         return Attempts([a / b for a, b in zip(self.ours.values, self.theirs.values, strict=True)], "×")
@@ -64,9 +64,9 @@ class Row:
 
 
 def in_turn(*works: Callable[[], object], times: int, warm: bool = True) -> list[Attempts]:
-    """Seconds on the wall that each of *works* takes, one after the other, so many *times* over.
+    """Measure the wall time of each of *works*, interleaved, *times* times.
 
-    With *warm*, each is done once before that, unmeasured.
+    If *warm* is true, each is first run once unmeasured.
     """
     for work in works if warm else ():
         work()
@@ -75,7 +75,7 @@ def in_turn(*works: Callable[[], object], times: int, warm: bool = True) -> list
 
 
 def seconds(work: Callable[[], object]) -> float:
-    """How long *work* takes; it does not pay for the garbage of what was before."""
+    """Return the seconds that *work* takes, after collecting earlier garbage."""
     gc.collect()
     begun = time.perf_counter()
     work()

@@ -1,4 +1,4 @@
-"""The ten main pages from gunicorn: beside the least page there can be, and with 2,000 members beside 36."""
+"""Benchmark the ten main pages under gunicorn: against a minimal page, and 2,000 members against 36."""
 
 import http.client
 import os
@@ -23,18 +23,18 @@ from tests.support.sessions import client_for
 
 @contextmanager
 def served(app: str, environment: Mapping[str, str]) -> Iterator[http.client.HTTPConnection]:
-    """A line to one process of gunicorn that serves *app* as the portal's own does."""
-    with socket.create_server(("127.0.0.1", 0)) as door:
-        # Or a short answer waits 40 ms for the acknowledgement of its head, and the least page is the slowest.
-        door.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        words = f"--bind fd://{door.fileno()} -k gthread --threads 4 --keep-alive 600 --no-control-socket"
+    """Yield a connection to one gunicorn process that serves *app* with the portal's worker settings."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        # Otherwise a short response waits 40 ms for a delayed ACK, making the baseline the slowest page.
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        args = f"--bind fd://{listener.fileno()} -k gthread --threads 4 --keep-alive 600 --no-control-socket"
         server = subprocess.Popen(
-            [sys.executable, "-m", "gunicorn", "--log-level", "warning", *words.split(), app],
-            cwd=ROOT, env={**os.environ, **environment}, pass_fds=[door.fileno()],
+            [sys.executable, "-m", "gunicorn", "--log-level", "warning", *args.split(), app],
+            cwd=ROOT, env={**os.environ, **environment}, pass_fds=[listener.fileno()],
         )  # fmt: skip
         try:
-            with closing(http.client.HTTPConnection(*door.getsockname(), timeout=60)) as line:
-                yield line
+            with closing(http.client.HTTPConnection(*listener.getsockname(), timeout=60)) as connection:
+                yield connection
         finally:
             server.terminate()
             server.wait(40)
@@ -42,14 +42,14 @@ def served(app: str, environment: Mapping[str, str]) -> Iterator[http.client.HTT
 
 @dataclass
 class Page:
-    """A page as somebody loads it, whose cookie is kept."""
+    """A page to load, with the user's session cookie."""
 
     line: http.client.HTTPConnection
     path: str
     cookie: str = ""
 
     def seconds(self) -> float:
-        """Load it; how long that took."""
+        """Load the page and return the seconds it took."""
         begun = time.perf_counter()
         self.line.request("GET", self.path, headers={"Host": "localhost", "Cookie": self.cookie})
         answer = self.line.getresponse()
@@ -71,18 +71,18 @@ def _open(stack: ExitStack, folder: Path, size: Size) -> tuple[db.Database, dict
 
 
 def _loaded(pages: Sequence[Page], rounds: int, each: int) -> list[Sequence[list[float]]]:
-    """For each of *pages*, and each round, the seconds of so many loads; the pages take turns by the ten."""
+    """Time *each* loads per page and round. The pages alternate every ten loads."""
     for page in (*pages, *pages):
         page.seconds()
-    found = [[list[float]() for _ in range(rounds)] for _ in pages]
+    timings = [[list[float]() for _ in range(rounds)] for _ in pages]
     for turn in range(rounds * each // 10):
-        for page, own in zip(pages, found, strict=True):
+        for page, own in zip(pages, timings, strict=True):
             own[turn % rounds] += [page.seconds() for _ in range(10)]
-    return found
+    return timings
 
 
 def _of(rounds: Sequence[list[float]], figure: Callable[[list[float]], float]) -> Attempts:
-    return Attempts([figure(one) for one in rounds])
+    return Attempts([figure(times) for times in rounds])
 
 
 def _p95(times: list[float]) -> float:
@@ -107,12 +107,12 @@ def _statements(folder: Path, size: Size) -> Iterator[Row]:
             write_something(db.current())
             with counting() as cold:
                 client.get(path)
-            said = f"{name}, warm: statements ({cold.statements} just after a write)"
-            yield Row(said, Attempts([warm.statements], ""), 12)
+            label = f"{name}, warm: statements ({cold.statements} just after a write)"
+            yield Row(label, Attempts([warm.statements], ""), 12)
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
-    """One client asks one process, so the ratio of mean times is that of requests per second."""
+    """Measure with one client and one process, so the ratio of mean times is that of throughput."""
     small, large, rounds, each = (TRIAL, TRIAL, 1, 10) if trial else (SMALL, LARGEST, 5, 100)
     with ExitStack() as stack:
         large_base, many = _open(stack, folder, large)

@@ -1,4 +1,4 @@
-"""How soon ``make run`` shows a page the second time, and how large a web worker grows (Linux)."""
+"""Benchmark the restart time of ``make run`` and the memory use of a web worker (Linux)."""
 
 import http.client
 import os
@@ -22,13 +22,13 @@ from tests.support.servers import free_port
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
-    """Both on the demonstration, with its letter issued."""
+    """Measure both on the demo, with its letter issued."""
     with tempfile.TemporaryDirectory(dir=folder) as name:
         data = Path(name, "data")
         data.mkdir()
         with site("after the letter", data) as running:
             loads = _look_at_everything(running, ("en",) if trial else ("en", "ja"), 3 if trial else 1_000)
-            sizes = max(_megabytes(one) for master in children(running.pid) for one in children(master))
+            sizes = max(_megabytes(worker) for master in children(running.pid) for worker in children(master))
         work = f"a web worker after {loads:,} pages and files"
         yield Row(f"{work}: resident", Attempts(sizes[:1], "MB"), 150, limit="Memory")
         yield Row(f"{work}: shared with no other process", Attempts(sizes[1:], "MB"), None)
@@ -40,15 +40,17 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
 
 
 def _look_at_everything(running: Site, languages: tuple[str, ...], most: int) -> int:
-    """Everybody follows the links to at *most* so many kinds of page, all on one line to one worker; how many."""
+    """Crawl up to *most* kinds of page per visitor, through one worker. Return the number of loads."""
     loads = 0
-    with closing(http.client.HTTPConnection(urlsplit(running.url).netloc, timeout=60)) as line:
-        for visitor, language in ((one, tag) for one in running.visitors.values() for tag in languages):
+    with closing(http.client.HTTPConnection(urlsplit(running.url).netloc, timeout=60)) as connection:
+        for visitor, language in ((user, tag) for user in running.visitors.values() for tag in languages):
             cookie = running.cookie(visitor, language) if visitor.person_id else ""
             waiting, kinds = ["/"], {"/"}
             for path in waiting:
-                line.request("GET", path, headers={"Cookie": f"rensho={cookie}", "Accept-Language": language})
-                answer = line.getresponse()
+                connection.request(
+                    "GET", path, headers={"Cookie": f"rensho={cookie}", "Accept-Language": language}
+                )
+                answer = connection.getresponse()
                 links = re.findall(r'(?:href|src)="(/[^"#]*)', answer.read().decode(errors="replace"))
                 assert answer.status < 500, path
                 for link in map(unescape, (*links, answer.getheader("Location", "/"))):
@@ -61,9 +63,9 @@ def _look_at_everything(running: Site, languages: tuple[str, ...], most: int) ->
 
 
 def _megabytes(pid: int) -> tuple[float, float]:
-    """What is resident, and what of that is the process's alone."""
-    said = re.findall(r"(\w+): +(\d+) kB", Path(f"/proc/{pid}/smaps_rollup").read_text())
-    sizes = {name: int(size) * 1024 / 1e6 for name, size in said}
+    """Return a process's resident and private memory in MB."""
+    entries = re.findall(r"(\w+): +(\d+) kB", Path(f"/proc/{pid}/smaps_rollup").read_text())
+    sizes = {name: int(size) * 1024 / 1e6 for name, size in entries}
     return sizes["Rss"], sizes["Private_Clean"] + sizes["Private_Dirty"]
 
 
@@ -89,5 +91,5 @@ def _start(data: Path) -> float:
         finally:
             if make.poll() is None:
                 os.killpg(make.pid, signal.SIGTERM)
-            said = make.communicate(timeout=60)[0].decode()
-    raise RuntimeError(f"the portal did not start:\n{said}")
+            output = make.communicate(timeout=60)[0].decode()
+    raise RuntimeError(f"the portal did not start:\n{output}")

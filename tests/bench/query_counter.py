@@ -1,4 +1,4 @@
-"""How much is asked of the database: statements, and the rows that come back."""
+"""Count SQL statements and the rows they return."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -12,7 +12,7 @@ from portal import db
 
 @dataclass
 class Counted:
-    """BEGIN and COMMIT are no statements here: one driver says them by itself."""
+    """Statement and row counts. BEGIN and COMMIT are excluded, since one driver sends them implicitly."""
 
     statements: int = 0
     rows: int = 0
@@ -20,7 +20,7 @@ class Counted:
 
 @contextmanager
 def counting() -> Iterator[Counted]:
-    """Count what is asked within. To count its rows each SELECT is asked twice: time nothing meanwhile."""
+    """Count the queries in the block. Each SELECT runs twice to count its rows, so do not time it."""
     counted = Counted()
 
     def note(_connection: Any, cursor: Any, statement: str, given: Any, *_: Any) -> None:
@@ -36,7 +36,7 @@ def counting() -> Iterator[Counted]:
 
 
 def write_something(database: db.Database) -> None:
-    """Commit a change that no page shows; after it no answer of an earlier page is used again."""
+    """Commit a change that no page shows, to invalidate the query cache."""
     with database.write.begin() as connection:
         connection.exec_driver_sql(
             "UPDATE message SET attempts = attempts + 1 WHERE id = (SELECT min(id) FROM message)"

@@ -1,4 +1,4 @@
-"""Sealing a letter, and checking an upload: one that the register knows, and hostile ones."""
+"""Benchmark sealing a letter, and verifying both registered and hostile uploads."""
 
 import io
 import json
@@ -34,13 +34,13 @@ from tests.letters.seal_examples import stand_in_pdf
 from tests.letters.verification.test_hostile_upload import MEASURE, deep
 
 WORKS = (850, 82_700)
-"""So many make letters of about 30 and 2,000 pages."""
+"""Numbers of works that give letters of about 30 and 2,000 pages."""
 TOO_MANY = 250_000
-"""So many cannot be set in the time that a stranger's file is given."""
+"""A number of works that cannot be rendered within the time limit for an untrusted file."""
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
-    """With a portal of its own in *folder*, which is empty. A *trial* only shows that it runs."""
+    """Measure with a new portal in the empty *folder*. A *trial* is a smoke test."""
     url = f"sqlite:///{folder / 'rensho.db'}"
     app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40))
     database, house = db.current(), app.extensions["rensho-house"]
@@ -54,7 +54,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
             check(sealed, find(sealed)[0], Pinned.parse(house.sealer.pem()))
             yield _sealing(pdf, house, trial=trial)
             yield _known(sealed, record, house, trial=trial)
-        files = [sealed + b"\n% one line more\n"]  # all its pages are made again before it is refused
+        files = [sealed + b"\n% one line more\n"]  # All of its pages are re-rendered before it is rejected.
         if not trial:
             files += [deep(), _sealed(stand_in_pdf(*_letter(TOO_MANY, house)), house)]
         yield from _hostile(files, app, house)
@@ -87,7 +87,7 @@ def _sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
 
 
 def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial: bool) -> Row:
-    """From the file on the disk to the verdict, with all that the register tells of the letter."""
+    """Time the verification of a registered letter, from the file on disk to the verdict."""
     path = house.settings.data_dir / "known.pdf"
     path.write_bytes(sealed)
 
@@ -108,7 +108,7 @@ def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial:
 
 
 def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Row]:
-    """Each file is sent to ``/verify``, while another thread of the same process is asked for pages."""
+    """Upload each file to ``/verify`` while another thread of the same process requests pages."""
     reader = app.test_client()
 
     def page() -> None:
@@ -120,10 +120,10 @@ def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Ro
 
     page()
     waited, calm, meanwhile = [], [], []
-    with ThreadPoolExecutor(1) as stranger:
+    with ThreadPoolExecutor(1) as uploader:
         for data in files:
-            calm.append(_usual(page, until=stranger.submit(time.sleep, 0.5).done))
-            sent = stranger.submit(_timed, partial(upload, data))
+            calm.append(_usual(page, until=uploader.submit(time.sleep, 0.5).done))
+            sent = uploader.submit(_timed, partial(upload, data))
             meanwhile.append(_usual(page, until=sent.done))
             waited.append(sent.result())
     work = "verify a hostile file, the worst of them"
@@ -133,14 +133,14 @@ def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Ro
 
 
 def _timed(work: Callable[[], None]) -> float:
-    """Seconds. `measuring.seconds` would collect the garbage first, and hold up the other thread with it."""
+    """Time *work*. Unlike `measurement.time_call`, do not collect garbage, which blocks other threads."""
     begun = time.perf_counter()
     work()
     return time.perf_counter() - begun
 
 
 def _usual(page: Callable[[], None], *, until: Callable[[], bool]) -> float:
-    """The median seconds of a page that is asked for again and again."""
+    """Request a page repeatedly and return the median seconds."""
     taken = [_timed(page)]
     while not until():
         time.sleep(0.02)
@@ -149,10 +149,10 @@ def _usual(page: Callable[[], None], *, until: Callable[[], bool]) -> float:
 
 
 def _megabytes(data: bytes, house: Installation) -> float:
-    """The most that the checking process has; asked of a parent that is small and has no other child."""
+    """Return the verifier's peak memory, measured by a small parent process with no other child."""
     file, pem = house.settings.data_dir / "hostile.pdf", house.settings.keys_dir / "seal.pem"
     file.write_bytes(data)
     limits = json.dumps({"seconds": verification.UNKNOWN_SECONDS})
-    found = json.loads(subprocess.check_output([sys.executable, "-c", MEASURE, file, pem, limits], cwd=ROOT))
-    assert not found["genuine"]
-    return found["megabytes"]
+    result = json.loads(subprocess.check_output([sys.executable, "-c", MEASURE, file, pem, limits], cwd=ROOT))
+    assert not result["genuine"]
+    return result["megabytes"]

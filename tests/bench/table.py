@@ -1,4 +1,4 @@
-"""The rows as a page of Markdown, with the machine that they were measured on."""
+"""Format benchmark results as Markdown, with a description of the machine."""
 
 import os
 import platform
@@ -18,13 +18,13 @@ PARTS = {
     "letters": "Letters", "seals": "Sealing and verifying", "works": "Works", "pages": "The ten main pages",
     "votes": "Votes and the log", "processes": "Start and memory",
 }  # fmt: skip
-"""The modules that have rows, with their headings."""
+"""The benchmark modules and their headings."""
 PACKAGES = ("flask", "sqlalchemy", "psycopg", "gunicorn", "reportlab", "pyhanko", "typst", "python-calamine")
 HEAD = "| work | measured | against | ratio | goal | |\n|---|---|---|---|---|---|"
 
 
 def line(row: Row) -> str:
-    """A row of the table; one that is missed leads to its reason, where one is known."""
+    """Format a table row. A missed goal links to its documented reason, if any."""
     against, ratio = (f"{row.against}: {row.theirs}", row.result) if row.theirs else ("", "")
     goal = verdict = ""
     if row.goal is not None:
@@ -35,7 +35,7 @@ def line(row: Row) -> str:
 
 
 def page(parts: Mapping[str, Sequence[Row]]) -> str:
-    """All of docs/benchmarks.md."""
+    """Return the content of docs/benchmarks.md."""
     goals = [row for rows in parts.values() for row in rows if row.goal is not None]
     begins = (
         f"# Benchmarks\n\nWritten by `make bench` on {datetime.now(UTC):%Y-%m-%d}: "

@@ -1,4 +1,4 @@
-"""A sign-off beside a bare INSERT, a verdict over 2,000 members, a proof in a log of 1,000,000 entries."""
+"""Benchmark a sign-off against a bare INSERT, a verdict on 2,000 members, and a proof in a large log."""
 
 import random
 import tempfile
@@ -30,7 +30,7 @@ CONDITIONS = (
     {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"},
     {"kind": "share", "at_least": "3/4", "of": "answered", "by": "members"},
     {"kind": "share", "at_least": "1/2", "of": "roll", "by": "weight"},
-    *({"kind": "category_at_least", "category": one, "at_least": 300} for one in CATEGORIES),
+    *({"kind": "category_at_least", "category": category, "at_least": 300} for category in CATEGORIES),
     {"kind": "must_include", "members": ["m1", "m2", "m3"]},
     {"kind": "declines_at_most", "at_most": 100},
     {"kind": "works_at_least", "at_least": 500_000},
@@ -38,7 +38,7 @@ CONDITIONS = (
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
-    """Both databases wait for the disk at every commit, as they do in use."""
+    """Measure with both databases syncing to disk on every commit, as in production."""
     times, each = (1, 2) if trial else (7, 100)
     with tempfile.TemporaryDirectory(dir=folder) as name:
         with portal_of({"RENSHO_DATA": name, "RENSHO_SECRET_KEY": "x" * 40}) as app:
@@ -72,7 +72,7 @@ def _signing(app: Flask, name: str, times: int, each: int) -> Row:
             lambda: [bare("INSERT INTO bare VALUES ('approve')") for _ in range(each)],
             times=times,
         )
-    ours, theirs = (Attempts([each / one for one in some.values], "/s") for some in taken)
+    ours, theirs = (Attempts([each / seconds for seconds in some.values], "/s") for some in taken)
     return Row(
         f"sign-off on {name}",
         ours,
@@ -90,7 +90,9 @@ def _judging(times: int) -> Row:
         Voter(f"m{number}", CATEGORIES[number % 3], 1 + number % 5, 500, {"en": f"Company {number}"})
         for number in range(2_000)
     ]
-    votes = {one.member_id: chance.choice([*VoteChoice, *[VoteChoice.approve] * 4]) for one in roll[:1_700]}
+    votes = {
+        voter.member_id: chance.choice([*VoteChoice, *[VoteChoice.approve] * 4]) for voter in roll[:1_700]
+    }
     rule = parse_rule({"kind": "all", "of": list(CONDITIONS)})
     assert len(evaluate(rule, roll, votes).conditions) == 10
     (ours,) = in_turn(partial(evaluate, rule, roll, votes), times=times)
@@ -111,26 +113,26 @@ def _proving(folder: Path, size: int) -> Iterator[Row]:
         with counting() as counted:
             proof = prove(place)
         assert merkle.verify_inclusion(place, size, merkle.leaf_hash(b"%d" % place), proof.hashes, root)
-        read.append(counted.rows - 1)  # the entry itself is no hash
+        read.append(counted.rows - 1)  # Do not count the entry itself.
     taken = in_turn(*(partial(prove, place) for place in places), times=1, warm=False)
     db.use(None)
     database.dispose()
     work = f"proof of one entry in a log of {size:,}"
-    yield Row(work, Attempts([one.middle for one in taken]), 0.005)
+    yield Row(work, Attempts([attempts.middle for attempts in taken]), 0.005)
     yield Row(work, Attempts(read, "hashes read"), 20, limit="A proof in the log")
 
 
 def _fill_log(size: int) -> bytes:
-    """Entries that say their place, and the tree over them, a level at a time; its root."""
+    """Insert *size* numbered entries and their Merkle tree, and return its root."""
     entries = [b"%d" % place for place in range(size)]
-    levels = [[merkle.leaf_hash(one) for one in entries]]
+    levels = [[merkle.leaf_hash(entry) for entry in entries]]
     while len(levels[-1]) > 1:
         levels.append(list(map(merkle.node_hash, levels[-1][::2], levels[-1][1::2])))
     same = {"kind": "bench:entry:made", "subject": "none", "at": "2026-01-01T00:00:00.000000Z"}
     with db.transaction() as session:
         columns = {"position": range(size), "entry": entries, "leaf": levels[0]}
         db.bulk_copy(
-            session, LogEntry.__table__, columns | {name: [one] * size for name, one in same.items()}
+            session, LogEntry.__table__, columns | {name: [value] * size for name, value in same.items()}
         )
         for level, hashes in enumerate(levels):
             nodes = {"level": [level] * len(hashes), "place": range(len(hashes)), "hash": hashes}

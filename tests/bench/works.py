@@ -1,4 +1,4 @@
-"""A list of 100,000 works: taking it in, and finding which of them stand among 1,000,000 of others."""
+"""Benchmark importing 100,000 works, and matching them against 1,000,000 of other members."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -19,7 +19,7 @@ from tests.works import measure
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
-    """The import is measured in processor time, that of the process that guards the reading included."""
+    """Measure the import in CPU time, including that of the sandboxed reader process."""
     count, times = (200, 1) if trial else (measure.ROWS, 3)
     data, measured = measure.workbook(count), measure.Measured()
     for _ in range(times):
@@ -36,7 +36,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
 
 
 def _matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
-    """The first member submits anew; one in a hundred of its works is the last member's too."""
+    """Time a resubmission by the first member, in which one work in a hundred is also the last's."""
     theirs = list(spreadsheet.read(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
     works = WorkColumns.of([*theirs, *list(own)[len(theirs) :]])
     with installed(folder, size), db.current().sessions() as session:

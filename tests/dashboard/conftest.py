@@ -1,4 +1,4 @@
-"""The stage of the sign-offs, for tests of what is over all rooms."""
+"""Reuse the sign-off fixtures for the dashboard tests."""
 
 from tests.signoffs.conftest import stage_of
 

@@ -1,4 +1,4 @@
-"""People at their browsers, as far as the portal can tell: HTTPS through the proxy, with cookies and forms."""
+"""Simulated browsers for fault tests: HTTPS through the proxy, with cookies and forms."""
 
 import http.client
 import io
@@ -19,7 +19,7 @@ from tests.support.sessions import begin, next_code
 
 
 def cookie_for(app: Flask, who: Seated) -> str:
-    """The portal's cookie in a browser in which *who* has just signed in with two factors."""
+    """Open a two-factor session for *who* and return its cookie value."""
     entered = begin(who.person_id, who.seat_id)
     signer = app.session_interface.get_signing_serializer(app)  # type: ignore[attr-defined]
     return str(signer.dumps({"_user_id": entered.token, "_fresh": True}))
@@ -27,7 +27,7 @@ def cookie_for(app: Flask, who: Seated) -> str:
 
 @dataclass(frozen=True)
 class Answered:
-    """An answer: its status, where it leads (a path), its text."""
+    """A response: its status, redirect path and text."""
 
     status: int
     location: str
@@ -36,14 +36,14 @@ class Answered:
 
 @dataclass
 class Browser:
-    """One browser; it keeps its connection and its cookie. Raises `OSError` where it gets no whole answer."""
+    """A client that keeps its connection and cookie. Raises `OSError` on an incomplete response."""
 
     url: str
     trust: ssl.SSLContext
     cookie: str
     seconds: float = 30
     address: str = ""
-    """From which address of this machine it comes; empty: any."""
+    """The local source IP address, or empty for any."""
     _line: http.client.HTTPSConnection | None = None
 
     def get(self, path: str) -> Answered:
@@ -55,7 +55,7 @@ class Browser:
         return self._ask("POST", path, urlencode(fields).encode())
 
     def verify(self, letter: bytes) -> Answered:
-        """Have a file checked, as whoever receives a letter does."""
+        """Upload a file for verification, as a recipient of a letter would."""
         given = {**hidden_fields(self.get("/verify").text), "file": FileStorage(io.BytesIO(letter), "a.pdf")}
         mark, body = encode_multipart(given)
         return self._ask("POST", "/verify", body, f"multipart/form-data; boundary={mark}")
@@ -68,10 +68,10 @@ class Browser:
         kind: str = "application/x-www-form-urlencoded",
     ) -> Answered:
         if self._line is None:
-            there = urlsplit(self.url)
-            assert there.hostname
+            parts = urlsplit(self.url)
+            assert parts.hostname
             self._line = http.client.HTTPSConnection(
-                there.hostname, there.port, timeout=self.seconds, context=self.trust,
+                parts.hostname, parts.port, timeout=self.seconds, context=self.trust,
                 source_address=(self.address, 0) if self.address else None,
             )  # fmt: skip
         headers = {"Cookie": f"__Host-rensho={self.cookie}", "Origin": self.url, "Referer": self.url + path}
@@ -86,19 +86,19 @@ class Browser:
             self._line = None
             raise ConnectionError(f"{method} {path}: {error!r}") from error
         for given in answer.headers.get_all("Set-Cookie") or ():
-            if found := re.match(r"__Host-rensho=([^;]+)", given):
-                self.cookie = found[1]
+            if match := re.match(r"__Host-rensho=([^;]+)", given):
+                self.cookie = match[1]
         return Answered(answer.status, urlsplit(answer.getheader("Location") or "").path, text)
 
 
 def hidden_fields(page: str) -> dict[str, str]:
-    """The hidden fields of all forms of a page, with their values."""
-    found = {}
+    """Return the names and values of the hidden fields in a page's forms."""
+    fields = {}
     for tag in re.findall(r'<input[^>]*type="hidden"[^>]*>', page):
         name, value = re.search(r'name="([^"]*)"', tag), re.search(r'value="([^"]*)"', tag)
         if name and name[1] != "next":
-            found[name[1]] = unescape(value[1]) if value else ""
-    return found
+            fields[name[1]] = unescape(value[1]) if value else ""
+    return fields
 
 
 APPROVE = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
@@ -106,19 +106,19 @@ APPROVE = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public
 
 @dataclass
 class Signatory:
-    """Somebody who answers for a company, again and again, each time with a form of its own."""
+    """A signatory who signs off repeatedly, with a new idempotency key each time."""
 
     browser: Browser
     email: str
     vote: str
     fields: dict[str, str] = field(default_factory=dict)
     was_told_to_wait: bool = False
-    """Whether the portal itself has answered the last form with 503."""
+    """True if the last submission got a 503 response."""
 
     def sign(self, key: str | None = None, code: str | None = None) -> str:
-        """Send the sign-off form; the sign-off's id, as the portal acknowledged it.
+        """Submit the sign-off form and return the acknowledged sign-off's ID.
 
-        With a *code* of the authenticator app, or within five minutes of one. Raises `Unacknowledged`.
+        It needs a TOTP *code* unless one was given in the last five minutes. Raises `Unacknowledged`.
         """
         path = f"/rounds/{self.vote}/sign"
         if not self.fields:
@@ -130,39 +130,41 @@ class Signatory:
         self.was_told_to_wait = False
         answer = self.browser.post(path, given | ({"code": code} if code else {}))
         self.was_told_to_wait = answer.status == 503
-        if code is None:  # nobody loads the next page, so what it would say must not pile up in the cookie
+        if code is None:  # The redirect is not followed, so drop the flash message from the cookie.
             self.browser.cookie = before
-        found = re.fullmatch(r"/signoffs/(\w+)", answer.location)
-        if answer.status != 303 or found is None:
+        match = re.fullmatch(r"/signoffs/(\w+)", answer.location)
+        if answer.status != 303 or match is None:
             raise Unacknowledged(answer)
-        return found[1]
+        return match[1]
 
     def prove(self) -> str:
-        """Sign with a new code of the app; what follows within five minutes needs none."""
+        """Sign with a new TOTP code, which also covers the next five minutes."""
         return self.sign(code=next_code(self.email))
 
 
 def issue(staff: Browser, letter_id: str, code: str) -> str:
-    """Give a carried letter its number; the id of the issue. Raises `Unacknowledged`."""
+    """Issue a carried letter and return the issue's ID. Raises `Unacknowledged`."""
     path = f"/letters/{letter_id}/issue"
     answer = staff.get(path)
-    if answer.status == 200:  # else it is issued already: the answer to the form was lost
+    if answer.status == 200:  # Otherwise it is already issued, and the earlier response was lost.
         answer = staff.post(path, {**hidden_fields(answer.text), "code": code})
-    found = re.fullmatch(r"/issues/(\w+)", answer.location)
-    if answer.status != 303 or found is None:
+    match = re.fullmatch(r"/issues/(\w+)", answer.location)
+    if answer.status != 303 or match is None:
         raise Unacknowledged(answer)
-    return found[1]
+    return match[1]
 
 
-class Unacknowledged(Exception):  # noqa: N818 - it reads as what happened
-    """The portal answered, but not with a receipt."""
+class Unacknowledged(Exception):  # noqa: N818 - names the outcome
+    """The portal responded without a receipt."""
 
     def __init__(self, answer: Answered) -> None:
         problems = re.findall(
             r'(?:class="error[^>]*>.*?</p>|class="note note-bad.*?</div>)', answer.text, re.DOTALL
         )
-        said = re.sub(
-            r"<[^>]*>|\s+", " ", " ".join(f"<{one}" for one in problems) or answer.text.partition("<main")[2]
+        text = re.sub(
+            r"<[^>]*>|\s+",
+            " ",
+            " ".join(f"<{problem}" for problem in problems) or answer.text.partition("<main")[2],
         )
-        super().__init__(f"{answer.status} {answer.location} {' '.join(said.split())[:300]}")
+        super().__init__(f"{answer.status} {answer.location} {' '.join(text.split())[:300]}")
         self.answer = answer

@@ -1,4 +1,4 @@
-"""A coalition with votes that are open and letters that may be issued, made through the use cases of every room."""
+"""Fixture data for fault tests: a coalition with an open vote and letters that are ready to issue."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
@@ -29,7 +29,7 @@ WORKS = "作品名,英題,種別,発表年,地域\n夜間飛行{0},Night Flight 
 
 @dataclass(frozen=True)
 class Seated:
-    """Somebody with a seat, who can be signed in."""
+    """A user with a seat, who can be signed in."""
 
     email: str
     person_id: str
@@ -38,7 +38,11 @@ class Seated:
 
 @dataclass(frozen=True)
 class Coalition:
-    """``vote``: the round in which the *signatories* may answer. ``letters``: carried, countersigned, not issued."""
+    """The fixture's users and IDs.
+
+    ``vote`` is the round that is open to the *signatories*. ``letters`` are carried and countersigned, but
+    not issued.
+    """
 
     staff: Seated
     signatories: Sequence[Seated]
@@ -47,13 +51,13 @@ class Coalition:
 
 
 def at_a_node(topology: Topology) -> AbstractContextManager[Flask]:
-    """The portal as the topology's first node has it, here in this process."""
+    """Open the application in this process, with the settings of the topology's first node."""
     return portal_of(topology.environment(topology.nodes[0]))
 
 
 @contextmanager
 def portal_of(environment: Mapping[str, str]) -> Iterator[Flask]:
-    """The portal with these settings; its database is in use."""
+    """Yield the application with these settings, and make its database the current one."""
     app = create_app(from_environment(environment))
     database = db.current()
     try:
@@ -65,7 +69,7 @@ def portal_of(environment: Mapping[str, str]) -> Iterator[Flask]:
 
 
 def acting(who: Seated) -> Actor:
-    """An act of theirs, now, proven for whatever it is."""
+    """Return an actor for *who*, with a fresh step-up proof."""
     now = datetime.now(UTC)
     return scenario.acting(
         db.read(lambda session, _act: members.seat(session, who.seat_id), system_actor(now)), now
@@ -75,9 +79,10 @@ def acting(who: Seated) -> Actor:
 def assemble(
     house: Installation, *, companies: int, letters: int = 0, works: Callable[[int], str] = WORKS.format
 ) -> Coalition:
-    """An association, its *companies*, an open vote of all; and *letters* of the first three that wait to be issued.
+    """Create an association of *companies* with an open vote, and *letters* that are ready to issue.
 
-    *works* gives the list of the company with a number, as CSV.
+    The letters are approved by the first three companies. *works* returns the CSV works list for a company's
+    index.
     """
     now = datetime.now(UTC)
     system = system_actor(now - timedelta(days=2))
@@ -97,7 +102,7 @@ def assemble(
         db.run(signoffs.countersign, scenario.acting(officer, now), round_id=round_.id, **shown)
         waiting.append(round_.letter_id)
     vote = _vote(staff, seats, facts, now, house, works)
-    return Coalition(_seated(staff), [_seated(one) for one in seats], vote.id, waiting)
+    return Coalition(_seated(staff), [_seated(signatory) for signatory in seats], vote.id, waiting)
 
 
 def _seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> members.SeatView:
@@ -133,10 +138,10 @@ def _vote(
     house: Installation,
     works: Callable[[int], str],
 ) -> signoffs.RoundView:
-    """A campaign of these companies, with their works, whose draft is voted on."""
+    """Create a campaign of these companies with their works, and open a round on its draft."""
     act = scenario.acting(staff, now - timedelta(hours=1))
-    asked = [seat.member_id for seat in seats if seat.member_id]
-    campaign = scenario.set_up_campaign(act, facts, asked, "alphabetical")
+    member_ids = [seat.member_id for seat in seats if seat.member_id]
+    campaign = scenario.set_up_campaign(act, facts, member_ids, "alphabetical")
     scenario.add_exhibits(act, house, campaign.id, facts)
     for number, seat in enumerate(seats):
         own = scenario.acting(seat, now - timedelta(hours=1))

@@ -1,6 +1,6 @@
-"""What an act costs, in processor time and in bytes that stay: ``python -m tests.faults.costs``, for docs/scaling.md.
+"""``python -m tests.faults.costs``: measure each action's CPU time and storage, for docs/scaling.md.
 
-Processor time is the portal's and PostgreSQL's together, on one core of this machine, whatever else runs on it.
+CPU time is the sum for the portal and PostgreSQL, so other load on the machine does not count.
 """
 
 import os
@@ -33,34 +33,34 @@ _TICKS = os.sysconf("SC_CLK_TCK")
 
 @dataclass
 class Meter:
-    """Reads what the portal (this process and its children) and the database have used."""
+    """A meter of the resources used by the portal (this process and its children) and the database."""
 
     postmaster: int
 
     def seconds(self) -> float:
-        """Processor time so far."""
+        """Return the CPU time used so far."""
         own = os.times()
         return own.user + own.system + own.children_user + own.children_system + self._database()
 
     def _database(self) -> float:
-        """Its processes', those that have ended among them."""
+        """Return the CPU time of PostgreSQL's processes, including those that have exited."""
         ticks = 0
         for pid in (self.postmaster, *children(self.postmaster)):
             try:
                 fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
             except FileNotFoundError:
                 continue
-            ticks += sum(int(one) for one in fields[11:15])
+            ticks += sum(int(value) for value in fields[11:15])
         return ticks / _TICKS
 
     def bytes(self) -> int:
-        """How large the database's tables and indexes are."""
+        """Return the size of the database's tables and indexes."""
         with db.current().read.connect() as connection:
             query = "SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace"
             return int(connection.scalar(sa.text(query)) or 0)
 
     def of(self, name: str, times: int, act: Callable[[], object]) -> None:
-        """Do *act* so many times; print what one costs."""
+        """Call *act* repeatedly and print the cost per call."""
         seconds, size, begun = self.seconds(), self.bytes(), time.monotonic()
         for _ in range(times):
             act()
@@ -71,7 +71,7 @@ class Meter:
 
 
 def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
-    """Print a line for each act."""
+    """Print the cost of each action."""
     client, path = app.test_client(), f"/rounds/{coalition.vote}/sign"
     client.set_cookie("__Host-rensho", cookie_for(app, coalition.signatories[0]), secure=True)
     get = partial(client.get, path, base_url=app.extensions["rensho-settings"].base_url)
@@ -89,7 +89,7 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     meter.of("a sign-off", 200, lambda: post(data={**fields, "key": new_id()}))
     meter.of("sending 200 receipts, signing the log", 1, worker.drain)
     head, _, row = WORKS.partition("\n")
-    rows = "\n".join([head, *(row.strip().format(f" {one}") for one in range(TITLES))])
+    rows = "\n".join([head, *(row.strip().format(f" {number}") for number in range(TITLES))])
     member, staff = acting(coalition.signatories[1]), acting(coalition.staff)
     facts = read_toml(examples.example("brief.toml", staff.at.date()).encode(), "brief.toml")
     campaign_id = scenario.set_up_campaign(staff, facts, [str(member.member_id)], "alphabetical").id
@@ -108,8 +108,8 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
 
 
 def main() -> int:
-    """Measure, on PostgreSQL."""
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
+    """Measure on PostgreSQL."""
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Topology(Path(name), ("web1", "web2"), "postgres", apart=False) as topology,

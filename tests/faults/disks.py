@@ -1,7 +1,7 @@
-"""A running portal whose disk can be made to fail, and people who go on using it.
+"""A running portal with injected disk failures, and users who keep working during them.
 
-Writing fails by libfiu (https://blitiri.com.ar/p/libfiu/), which stands between the processes and the C
-library, and is told at any moment what is to fail.
+Failures come from libfiu (https://blitiri.com.ar/p/libfiu/), which intercepts C library calls and can be
+controlled at run time.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ FULL, BROKEN = 28, 5
 
 @dataclass
 class Place:
-    """An installation in *folder* whose portal answers at *url*; *app* knows its database and serves nothing."""
+    """An installation in *folder*, served at *url*. *app* is only for access to its database."""
 
     folder: Path
     app: Flask
@@ -50,12 +50,12 @@ class Place:
 
     @property
     def _pipes(self) -> list[str]:
-        """What takes orders in each process of the portal that is alive."""
-        found = [path.with_suffix("") for path in self.folder.parent.glob("fiu-*.in")]
-        return [str(path) for path in found if Path(f"/proc/{path.name.rpartition('-')[2]}").exists()]
+        """The libfiu control pipes of the portal's live processes."""
+        pipes = [path.with_suffix("") for path in self.folder.parent.glob("fiu-*.in")]
+        return [str(path) for path in pipes if Path(f"/proc/{path.name.rpartition('-')[2]}").exists()]
 
     def fail(self, names: Sequence[str], probability: float, why: int) -> None:
-        """Let each of these calls fail as often, for the reason *why*, in all processes."""
+        """Make these calls fail with *probability* and the errno *why*, in all processes."""
         orders = [
             word
             for name in names
@@ -64,12 +64,12 @@ class Place:
         subprocess.run([tool("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
 
     def mend(self, names: Sequence[str]) -> None:
-        """Let them fail no more."""
+        """Stop injecting failures into these calls."""
         orders = [word for name in names for word in ("-c", f"disable name={name}")]
         subprocess.run([tool("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
 
     def titles(self) -> Counter[str]:
-        """How often each exhibit is there, by title."""
+        """Count the exhibits by title."""
         exhibit = db.Base.metadata.tables["exhibit"]
         with self.database.read.connect() as connection:
             return Counter(row.title["en"] for row in connection.execute(sa.select(exhibit.c.title)))
@@ -77,7 +77,7 @@ class Place:
 
 @contextmanager
 def installed(folder: Path) -> Iterator[Place]:
-    """An empty installation in *folder*; its database is in use."""
+    """Create an empty installation in *folder* and make its database the current one."""
     folder.mkdir(parents=True, exist_ok=True)
     settings = Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key=SECRET)
     app = create_app(settings)
@@ -92,7 +92,7 @@ def installed(folder: Path) -> Iterator[Place]:
 
 @contextmanager
 def served(place: Place) -> Iterator[Place]:
-    """The same with its portal running, under libfiu."""
+    """Run the installation's portal under libfiu."""
     libraries = Path(tool("fiu-ctrl")).parent.parent / "lib/fiu"
     own = {
         "RENSHO_SECRET_KEY": SECRET, "FIU_ENABLE": "", "FIU_CTRL_FIFO": str(place.folder.parent / "fiu"),
@@ -104,18 +104,18 @@ def served(place: Place) -> Iterator[Place]:
 
 
 def seat_of(person_id: str) -> str:
-    """The seat of somebody who has one, in the database in use."""
+    """Return the ID of a user's only seat."""
     seat = db.Base.metadata.tables["seat"].c
     with db.current().readers() as session:
         return str(session.scalars(sa.select(seat.id).where(seat.person_id == person_id)).one())
 
 
-# --- people ---------------------------------------------------------------------------------------
+# --- Users ---
 
 
 @dataclass(frozen=True)
 class Answered:
-    """An answer: its status, where it leads, its text."""
+    """A response: its status, redirect location and text."""
 
     status: int
     location: str
@@ -124,7 +124,7 @@ class Answered:
 
 @dataclass
 class Browser:
-    """Somebody signed in, with cookie and forms. Raises `OSError` where no whole answer comes."""
+    """A signed-in client. Raises `OSError` on an incomplete response."""
 
     url: str
     cookie: str = ""
@@ -138,9 +138,9 @@ class Browser:
         return cls(place.url, str(signer.dumps({"_user_id": token, "_fresh": True, "language": "en"})))
 
     def ask(self, path: str, fields: Mapping[str, str | tuple[str, bytes]] | None = None) -> Answered:
-        """Load a page, or send a form (as multipart/form-data, RFC 7578); a file is its name and bytes."""
-        there = urlsplit(self.url)
-        line = HTTPConnection(there.hostname or "", there.port, timeout=self.seconds)
+        """GET a page, or POST *fields* as multipart/form-data (RFC 7578). A file is ``(name, bytes)``."""
+        parts = urlsplit(self.url)
+        connection = HTTPConnection(parts.hostname or "", parts.port, timeout=self.seconds)
         headers = {"Cookie": f"rensho={self.cookie}", "Referer": self.url + path, "Accept-Language": "en"}
         body = None
         if fields is not None:
@@ -151,26 +151,26 @@ class Browser:
                 + f"--{mark}--\r\n".encode()
             )
         try:
-            line.request("GET" if fields is None else "POST", path, body, headers)
-            answer = line.getresponse()
+            connection.request("GET" if fields is None else "POST", path, body, headers)
+            answer = connection.getresponse()
             text = answer.read().decode("utf-8", "replace")
         except HTTPException as error:
             raise OSError(f"{path}: {error!r}") from error
         finally:
-            line.close()
+            connection.close()
         for given in answer.headers.get_all("Set-Cookie") or ():
-            if found := re.match(r"rensho=([^;]+)", given):
-                self.cookie = found[1]
+            if match := re.match(r"rensho=([^;]+)", given):
+                self.cookie = match[1]
         return Answered(answer.status, answer.getheader("Location") or "", text)
 
     def fill(self, path: str, fields: Mapping[str, str | tuple[str, bytes]]) -> Answered:
-        """Send the form at *path* with *fields*; the first time its page is loaded before."""
+        """Submit the form at *path*, first fetching a CSRF token if there is none yet."""
         if not self._token:
             page = self.ask(path)
-            found = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', page.text)
-            if found is None:
+            match = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', page.text)
+            if match is None:
                 return page
-            self._token = found[1]
+            self._token = match[1]
         return self.ask(path, {"csrf_token": self._token, **fields})
 
 
@@ -183,21 +183,21 @@ def _part(mark: str, name: str, value: str | tuple[str, bytes]) -> bytes:
 
 @dataclass
 class Work:
-    """Some who add exhibits, file and all, one after the other, until told to stop."""
+    """A context manager in which users keep uploading exhibits until it exits."""
 
     browsers: Sequence[Browser]
     campaign_id: str
     kept: list[str] = field(default_factory=list)
-    """The titles of those that were acknowledged."""
+    """The titles of the acknowledged exhibits."""
     not_kept: list[str] = field(default_factory=list)
     refused: Counter[str] = field(default_factory=Counter)
     unclear: list[str] = field(default_factory=list)
-    """What else was answered, or that nothing was."""
+    """Unexpected or missing responses."""
     _over: Event = field(default_factory=Event)
     _threads: list[Thread] = field(default_factory=list)
 
     def __enter__(self) -> Self:
-        self._threads = [Thread(target=self._go_on, args=(one,)) for one in self.browsers]
+        self._threads = [Thread(target=self._go_on, args=(browser,)) for browser in self.browsers]
         for thread in self._threads:
             thread.start()
         return self
@@ -212,7 +212,7 @@ class Work:
             self.add(browser)
 
     def add(self, browser: Browser) -> bool:
-        """One exhibit; whether it was acknowledged."""
+        """Upload one exhibit and return True if it was acknowledged."""
         title = new_id()
         at = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M")
         try:

@@ -1,9 +1,9 @@
-"""Every statement of every use case fails once, on both databases: ``make faults``, a plugin of pytest.
+"""``make faults``: a pytest plugin that fails every SQL statement of every use case once.
 
-The tests know how to get every use case done, by each of its ways. Whenever one comes to a statement of its that
-has not failed yet, that fails, COMMIT included. Nothing may be committed by then; the use case is begun anew, and
-the test has to pass as if nothing had happened. Where a test knows only SQLite, its rows are copied to PostgreSQL,
-and the use case is failed there too. The run fails if the program has a use case that never came to its COMMIT.
+The ordinary tests exercise the use cases. Each statement, including COMMIT, fails the first time it is
+reached. Nothing may have been committed by then. The use case is then restarted, and the test must still
+pass. If a test runs only on SQLite, its rows are copied to PostgreSQL and the failures are repeated there.
+The run fails if any use case never reached its COMMIT.
 """
 
 import ast
@@ -36,9 +36,9 @@ _OF_MANY = {
     "portal.members.views.accounts.person",
     "portal.cli.people._run_for_person",
 }
-"""These run one of a table: the API's operations, or what is done to an account."""
+"""Dispatchers that pick a use case from a table: API operations or account actions."""
 _LISTS = re.compile(r" UNION ALL .*| VALUES .*| IN \((?!SELECT)(?:[^()]|\([^()]*\))*\)|\d+")
-"""What makes one statement many, by how many rows it is about."""
+"""The parts of a statement that vary with the number of rows."""
 
 
 def name_of(use_case: Any) -> str:
@@ -47,24 +47,24 @@ def name_of(use_case: Any) -> str:
 
 
 def use_cases() -> set[str]:
-    """All that the program hands to `db.run`, and the API's operations that write."""
+    """Return the names of all use cases passed to `db.run`, and of the API's write operations."""
     from portal.api.v1 import OPERATIONS
     from portal.members.views.accounts import _DEEDS
 
-    found = {name_of(one.function) for one in OPERATIONS.values() if one.writes}
-    found |= {name_of(deed) for deed, _told in _DEEDS.values()}
+    names = {name_of(operation.function) for operation in OPERATIONS.values() if operation.writes}
+    names |= {name_of(deed) for deed, _told in _DEEDS.values()}
     for path in (ROOT / "portal").rglob("*.py"):
         text, module = path.read_text("utf-8"), ".".join(path.relative_to(ROOT).with_suffix("").parts)
         if "db.run(" in text:
-            found |= set(_run_in(ast.parse(text), f"{module}.", vars(importlib.import_module(module))))
-    return found
+            names |= set(_run_in(ast.parse(text), f"{module}.", vars(importlib.import_module(module))))
+    return names
 
 
 def _run_in(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[str]:
-    """Raises where it cannot tell which use case is meant: none is left out in silence."""
+    """Yield the use cases that *scope* runs. Raises if one cannot be resolved, so that none is missed."""
     names, nodes = dict(outer), list(ast.iter_child_nodes(scope))
     inner = []
-    for node in nodes:  # which grow meanwhile
+    for node in nodes:  # The list grows during the loop.
         if isinstance(node, ast.FunctionDef | ast.ClassDef):
             inner.append(node)
             names[node.name] = prefix + node.name
@@ -75,19 +75,19 @@ def _run_in(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[s
         elif isinstance(node, ast.Assign):
             names[ast.unparse(node.targets[0])] = node.value
 
-    def meant(one: Any) -> list[str]:
-        if isinstance(one, ast.IfExp):
-            return meant(one.body) + meant(one.orelse)
-        if isinstance(one, ast.Lambda):
+    def resolve(target: Any) -> list[str]:
+        if isinstance(target, ast.IfExp):
+            return resolve(target.body) + resolve(target.orelse)
+        if isinstance(target, ast.Lambda):
             return [f"{prefix}<lambda>"]
-        if isinstance(one, ast.AST):
-            first, *rest = ast.unparse(one).split(".")
-            return meant(reduce(getattr, rest, names[first]))
-        return [one if isinstance(one, str) else name_of(one)]
+        if isinstance(target, ast.AST):
+            first, *rest = ast.unparse(target).split(".")
+            return resolve(reduce(getattr, rest, names[first]))
+        return [target if isinstance(target, str) else name_of(target)]
 
     for node in nodes:
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "db.run":
-            yield from [] if prefix.removesuffix(".<locals>.") in _OF_MANY else meant(node.args[0])
+            yield from [] if prefix.removesuffix(".<locals>.") in _OF_MANY else resolve(node.args[0])
     for node in inner:
         within = "" if isinstance(node, ast.ClassDef) else "<locals>."
         yield from _run_in(node, f"{prefix}{node.name}.{within}", names)
@@ -95,12 +95,12 @@ def _run_in(scope: ast.AST, prefix: str, outer: Mapping[str, Any]) -> Iterator[s
 
 @dataclass(frozen=True)
 class Ledger:
-    """What has failed, as ``use case/database/statement``: files, so that all processes of the run share it."""
+    """The failed statements, stored as ``use case/database/statement`` files that all processes share."""
 
     folder: Path
 
     def is_new(self, use_case: str, kind: str, statement: str) -> bool:
-        """Whether this has not been asked before."""
+        """Record the statement and return True if it had not been recorded before."""
         path = self.folder / use_case / kind / sha256(statement.encode()).hexdigest()
         if path.exists():
             return False
@@ -109,14 +109,16 @@ class Ledger:
         return True
 
     def failed(self, kind: str) -> dict[str, list[str]]:
-        """The statements, by use case."""
-        found = self.folder.glob(f"*/{kind}")
-        return {one.parent.name: [path.read_text("utf-8") for path in one.iterdir()] for one in found}
+        """Return the failed statements, by use case."""
+        folders = self.folder.glob(f"*/{kind}")
+        return {
+            folder.parent.name: [path.read_text("utf-8") for path in folder.iterdir()] for folder in folders
+        }
 
 
 @dataclass
 class Attempt:
-    """One beginning of a use case; on a *twin* it never gets past its COMMIT."""
+    """One attempt at a use case. On a *twin* database, its COMMIT always fails."""
 
     use_case: str
     twin: db.Database | None
@@ -126,7 +128,7 @@ class Attempt:
 
 
 class Campaign:
-    """Stands in for the function that gives a use case its transaction."""
+    """A replacement for the function that runs a use case in its transaction."""
 
     def __init__(self, ledger: Ledger, twin: db.Database) -> None:
         self.ledger, self.twin, self.real = ledger, twin, transactions._run
@@ -136,8 +138,8 @@ class Campaign:
 
     def run(self, use_case, act, /, *args, **kw):
         name, do = name_of(use_case), partial(self.real, use_case, act, *args, **kw)
-        repeatable = not any(isinstance(one, Iterator) for one in (*args, *kw.values()))
-        # Other threads are those of races, which meet at barriers.
+        repeatable = not any(isinstance(argument, Iterator) for argument in (*args, *kw.values()))
+        # Leave other threads alone: they belong to race tests, which synchronise on barriers.
         in_turn = threading.current_thread() is threading.main_thread() or has_request_context()
         if not (self.is_on and name.startswith("portal.") and repeatable and in_turn) or self._mine():
             return do()
@@ -176,7 +178,7 @@ class Campaign:
         return "", answer
 
     def _require(self, holds: bool, use_case: str, otherwise: str) -> None:
-        """Written down, not raised: a worker or a page would catch it."""
+        """Record a violation instead of raising, since a worker or view would catch the exception."""
         if not holds:
             self.ledger.is_new(use_case, "violations", otherwise)
 
@@ -187,11 +189,11 @@ class Campaign:
         if (attempt := self._mine()) is None or attempt.failed:
             return
         if getattr(connection, "read_only", False):
-            return  # the end of a page's reading, after the use case
+            return  # A page's read transaction ends after the use case.
         self._require(getattr(connection, "autocommit", 0) is not True, attempt.use_case, "in no transaction")
         text = _LISTS.sub("", " ".join(statement.split()))
         attempt.asked[text] += 1
-        turn = min(attempt.asked[text], 3)  # of a loop, the first three
+        turn = min(attempt.asked[text], 3)  # Only the first three iterations of a loop.
         kind = KINDS[isinstance(connection, psycopg.Connection)]
         if self.ledger.is_new(attempt.use_case, kind, f"{turn}. {text}") or (
             attempt.twin and text == "COMMIT"
@@ -215,11 +217,11 @@ class Campaign:
             yield
 
 
-# --- pytest ---------------------------------------------------------------------------------------
+# --- Pytest hooks ---
 
 
 def _ledger(config: pytest.Config) -> Ledger:
-    """It is kept until ``--cache-clear``, so a run can be continued."""
+    """Return the ledger. It persists until ``--cache-clear``, so that a run can be resumed."""
     return Ledger(config.cache.mkdir("failed-statements"))
 
 
@@ -227,10 +229,10 @@ def _ledger(config: pytest.Config) -> Ledger:
 def campaign(request):
     from tests.conftest import _postgres
 
-    made = Campaign(_ledger(request.config), _postgres(request))
-    with made.standing_in():
-        yield made
-    made.twin.dispose()
+    injector = Campaign(_ledger(request.config), _postgres(request))
+    with injector.standing_in():
+        yield injector
+    injector.twin.dispose()
 
 
 @pytest.fixture(autouse=True)
@@ -247,16 +249,20 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
     if hasattr(session.config, "workerinput"):
         return
     ledger = _ledger(session.config)
-    every = use_cases()  # tests run parts of them too
+    every = use_cases()  # Tests also run helpers that are not use cases.
     failed = {kind: {name: of for name, of in ledger.failed(kind).items() if name in every} for kind in KINDS}
-    wrong = [f"{name}: {one}" for name, found in ledger.failed("violations").items() for one in found]
-    said = [f"{len(wrong)} times half done"]
-    for kind, found in failed.items():
-        whole = {name for name, statements in found.items() if "1. COMMIT" in statements}
-        said.append(
-            f"{kind}: {sum(map(len, found.values()))} statements failed; {len(whole)} of {len(every)} use cases"
+    wrong = [
+        f"{name}: {violation}"
+        for name, entries in ledger.failed("violations").items()
+        for violation in entries
+    ]
+    summary = [f"{len(wrong)} times half done"]
+    for kind, entries in failed.items():
+        whole = {name for name, statements in entries.items() if "1. COMMIT" in statements}
+        summary.append(
+            f"{kind}: {sum(map(len, entries.values()))} statements failed; {len(whole)} of {len(every)} use cases"
         )
         wrong += [f"{name}: never at its COMMIT on {kind}" for name in sorted(every - whole)]
-    print("", *wrong, *said, sep="\n")
+    print("", *wrong, *summary, sep="\n")
     if wrong:
         session.exitstatus = pytest.ExitCode.TESTS_FAILED

@@ -1,7 +1,8 @@
-"""The database's machine is lost in the midst of a vote, and its standby takes over: ``python -m tests.faults.failover``.
+"""``python -m tests.faults.failover``: lose the primary database during a vote, and promote the standby.
 
-Before that the standby itself is lost with its disk, and made anew: meanwhile nothing is saved, and all can be read.
-With ``--silent`` the primary does not even hang up, as when the power fails; that needs what `hosts` needs.
+First the standby is lost with its disk and rebuilt; meanwhile writes are rejected and reads work. With
+``--silent`` the primary does not close its connections, as in a power failure. That option has the same
+requirements as `hosts`.
 """
 
 import argparse
@@ -20,12 +21,16 @@ from tests.faults.hosts import NODES, Hosts
 from tests.faults.workload import Count, People, Work, count, finish, in_inboxes
 
 LONGEST = 15.0
-"""Seconds after the promotion within which everybody has to be heard again."""
+"""Seconds after the promotion within which every signatory must succeed again."""
 
 
 @dataclass(frozen=True)
 class Outage:
-    """Without the standby: how many were *refused*, and the seconds for *reading*. Seconds *away* after the promotion."""
+    """The effects of an outage.
+
+    Without the standby, *refused* sign-offs were rejected and the reads took *reading* seconds. *away* is the
+    downtime in seconds after the promotion.
+    """
 
     refused: int
     reading: float
@@ -39,7 +44,7 @@ class Outage:
 
 
 def lose_the_standby(people: People) -> tuple[int, float]:
-    """How many were refused while it was gone, and for how many seconds somebody read meanwhile."""
+    """Kill and rebuild the standby. Return the number of rejections and the seconds that reads took."""
     topology, read = people.topology, people.reader()
     topology.kill("standby")
     refused, seconds = people.await_refusals("second copy"), read()
@@ -51,7 +56,10 @@ def lose_the_standby(people: People) -> tuple[int, float]:
 
 
 def campaign(letters: int, *, silent: bool = False, noticed: float = 1.0) -> tuple[Outage, Work, Count]:
-    """How it went; the work; what of it is there. *noticed*: seconds until somebody promotes the standby."""
+    """Run one failover and return the outage, the acknowledged work and the audit of it.
+
+    *noticed* is the delay in seconds before the standby is promoted.
+    """
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Hosts(Path(name), {"primary": "data"}, "pair") if silent else Topology(Path(name), NODES) as topology,
@@ -63,7 +71,7 @@ def campaign(letters: int, *, silent: bool = False, noticed: float = 1.0) -> tup
             people.await_everybody()
             refused, reading = lose_the_standby(people)
             people.issue_the_rest()
-            time.sleep(0.3)  # a letter is under way
+            time.sleep(0.3)  # Let a letter get under way.
             with topology.cut("data") if isinstance(topology, Hosts) else nullcontext():
                 topology.kill("primary")
                 time.sleep(noticed)
@@ -78,19 +86,19 @@ def campaign(letters: int, *, silent: bool = False, noticed: float = 1.0) -> tup
 
 
 def main() -> int:
-    """Run it as often as asked and print what came of it; 1 where anything was lost, doubled, or away too long."""
+    """Run the failovers and print the results. Return 1 on loss, duplicates or excess downtime."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--times", type=int, default=5)
     parser.add_argument("--letters", type=int, default=5)
     parser.add_argument("--silent", action="store_true")
-    given = parser.parse_args()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
-    logging.getLogger("portal.db").setLevel(logging.ERROR)  # that the database is gone is what is tried
+    options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
+    logging.getLogger("portal.db").setLevel(logging.ERROR)  # Database outages are expected here.
     fine = True
-    for _ in range(given.times):
-        outage, work, found = campaign(given.letters, silent=given.silent)
-        print(outage, work, found, sep="\n", flush=True)
-        fine &= found.is_clean and outage.away <= LONGEST
+    for _ in range(options.times):
+        outage, work, audit = campaign(options.letters, silent=options.silent)
+        print(outage, work, audit, sep="\n", flush=True)
+        fine &= audit.is_clean and outage.away <= LONGEST
     return 0 if fine else 1
 
 

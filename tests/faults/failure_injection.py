@@ -1,4 +1,4 @@
-"""A database of which one statement fails, as the driver says it: whichever is asked for, COMMIT included."""
+"""Fault injection: make any chosen SQL statement, including COMMIT, fail with a driver error."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from sqlalchemy.exc import DBAPIError
 from portal.core.errors import Unreachable
 
 BROKEN = (DBAPIError, Unreachable)
-"""How a failure reaches whoever runs a use case."""
+"""The exceptions that a failure raises in the caller of a use case."""
 _ASKED = ("do_execute", "do_executemany", "do_execute_no_params")
 
 
 @dataclass
 class Failing:
-    """Fails the *nth* thing that the database is asked from now on; with *lasting*, all that come after it too.
+    """An injector that fails the *nth* statement and, if *lasting*, all later ones.
 
-    ``failed`` is what that was; ``commits`` how many transactions were kept.
+    ``failed`` lists the failed statements, and ``commits`` counts the committed transactions.
     """
 
     nth: int = 0
@@ -35,12 +35,12 @@ class Failing:
     failed: list[str] = field(default_factory=list)
 
     def begin(self, nth: int, *, lasting: bool = False) -> None:
-        """Count from 1 again, and fail the *nth*; 0 fails none."""
+        """Reset the counters and fail the *nth* statement from now. 0 fails none."""
         self.nth, self.lasting, self.asked, self.commits = nth, lasting, 0, 0
         self.failed.clear()
 
     def meet(self, what: str, connection: Any) -> None:
-        """One thing more is asked: it fails if its turn has come."""
+        """Count a statement, and fail it if it is due."""
         if threading.current_thread() is not threading.main_thread():
             return
         self.asked += 1
@@ -53,16 +53,16 @@ class Failing:
 
 
 def fail(connection: Any) -> NoReturn:
-    """Have this connection of a driver break."""
+    """Raise the driver's error for a broken connection."""
     if isinstance(connection, sqlite3.Connection):
         raise sqlite3.OperationalError("disk I/O error")
-    connection.close()  # whatever is asked next of it meets a connection that is lost
+    connection.close()  # Later statements also find the connection lost.
     raise psycopg.OperationalError("server closed the connection unexpectedly")
 
 
 @contextmanager
 def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> Iterator[None]:
-    """Stand between the portal and its drivers: *meet* gets each statement first, and the connection."""
+    """Intercept the database drivers. *meet* is called before each statement, with its connection."""
     copy = psycopg.Cursor.copy
 
     def asking(ask: Callable[..., None]) -> Callable[..., None]:
@@ -92,14 +92,14 @@ def between(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> 
 
 @contextmanager
 def failing() -> Iterator[Failing]:
-    """Within, the database may fail; nothing does before `Failing.begin`."""
-    made = Failing()
-    with between(made.meet, made.committed):
-        yield made
+    """Yield an injector. Nothing fails until its ``begin`` method is called."""
+    injector = Failing()
+    with between(injector.meet, injector.committed):
+        yield injector
 
 
 def fail_each(fault, act):
-    """Do *act* until it meets no failure any more, each time with the next statement failed; how many, and its answer."""
+    """Call *act* repeatedly, failing each statement in turn. Return their number and the final result."""
     for nth in range(1, 2_000):
         fault.begin(nth)
         try:

@@ -1,4 +1,4 @@
-"""A server that others rely on, as it is on a bad day: a door with TLS on loopback, in front of a good one."""
+"""A TLS proxy on loopback that simulates the failures of an external service."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 SLOW: Final = 30.0
-"""Seconds for which nothing is said."""
+"""Seconds for which the proxy stays silent."""
 TROUBLES: Final = ("refusing", "silent", "slow", "garbage", "another's certificate")
-"""Nobody listens; not even TLS is answered; TLS is, and then nothing; nonsense; TLS for another name."""
+"""Failure modes: connection refused, no handshake, no response, garbage, and a wrong certificate."""
 
 
 def certificate(folder: Path, name: str) -> Path:
-    """A certificate for *name* that vouches for itself, with its key, as one PEM file."""
+    """Write a self-signed certificate for *name* and its key to one PEM file, and return its path."""
     key = ec.generate_private_key(ec.SECP256R1())
     now, subject = datetime.now(UTC), x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-    made = (
+    cert = (
         x509.CertificateBuilder(subject, subject, key.public_key(), x509.random_serial_number())
         .not_valid_before(now - timedelta(days=1))
         .not_valid_after(now + timedelta(days=1))
@@ -34,7 +34,7 @@ def certificate(folder: Path, name: str) -> Path:
     )
     path = folder / f"{name}.pem"
     path.write_bytes(
-        made.public_bytes(serialization.Encoding.PEM)
+        cert.public_bytes(serialization.Encoding.PEM)
         + key.private_bytes(
             serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
         )
@@ -43,9 +43,9 @@ def certificate(folder: Path, name: str) -> Path:
 
 
 class Door:
-    """At ``localhost:port``; says what the server at *behind* says, unless `be` has given it a trouble.
+    """A proxy at ``localhost:port`` that forwards to the port *behind*, unless `be` sets a failure.
 
-    ``pause`` is how many seconds it lets pass before it answers TLS.
+    ``pause`` is the delay in seconds before the TLS handshake.
     """
 
     def __init__(self, behind: int, folder: Path) -> None:
@@ -70,7 +70,7 @@ class Door:
         self._shut()
 
     def be(self, trouble: str = "") -> None:
-        """Have one of `TROUBLES` from now on; without one, do well."""
+        """Switch to one of `TROUBLES`, or back to normal operation by default."""
         self._shut()
         self.trouble = trouble
         if trouble != "refusing":
@@ -79,9 +79,9 @@ class Door:
 
     def _shut(self) -> None:
         with suppress(OSError):
-            self._door.shutdown(socket.SHUT_RDWR)  # or the thread that waits there keeps it open
+            self._door.shutdown(socket.SHUT_RDWR)  # Otherwise the thread blocked in accept() keeps it open.
         self._door.close()
-        while self._guests:  # who has a connection already would notice nothing
+        while self._guests:  # Existing connections would be unaffected otherwise.
             with suppress(OSError):
                 self._guests[-1].shutdown(socket.SHUT_RDWR)
             self._guests.pop().close()
@@ -114,11 +114,11 @@ class Door:
                     self._pass_on(line)
 
     def _pass_on(self, line: ssl.SSLSocket) -> None:
-        """What is said on either side to the other: one at a time, as every protocol here has it."""
-        with socket.create_connection(("127.0.0.1", self.behind)) as there:
-            back = Thread(target=_copy, args=(there, line), daemon=True)
+        """Relay data in both directions."""
+        with socket.create_connection(("127.0.0.1", self.behind)) as upstream:
+            back = Thread(target=_copy, args=(upstream, line), daemon=True)
             back.start()
-            _copy(line, there)
+            _copy(line, upstream)
             back.join(5)
 
 

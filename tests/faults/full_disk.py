@@ -1,6 +1,6 @@
-"""The disk runs full while eight people sign, and is cleared again: ``python -m tests.faults.full_disk --database sqlite``.
+"""``python -m tests.faults.full_disk``: fill the disk while eight users sign, then free it.
 
-It is a small file system of its own, with database, files, keys and logs on it. Needs root, to mount it.
+The database, files, keys and logs are on a small separate file system. Mounting it requires root.
 """
 
 import argparse
@@ -23,7 +23,7 @@ NODES = ("web1", "web2", "worker1")
 
 @contextmanager
 def small_disk() -> Iterator[Path]:
-    """A folder that holds 300 MB. Raises `subprocess.CalledProcessError` for who may not mount."""
+    """Mount a 300 MB file system. Raises `subprocess.CalledProcessError` if that is not permitted."""
     with tempfile.TemporaryDirectory(prefix="rensho-") as name:
         subprocess.run([program("mount"), "-t", "tmpfs", "-o", "size=300m", "tmpfs", name], check=True)
         try:
@@ -33,7 +33,7 @@ def small_disk() -> Iterator[Path]:
 
 
 def may_have_a_disk() -> bool:
-    """Whether this machine lets us mount one; a container's root often may not."""
+    """Return True if mounting is permitted. In a container, even root often may not."""
     try:
         with small_disk():
             return True
@@ -43,7 +43,7 @@ def may_have_a_disk() -> bool:
 
 @contextmanager
 def full(disk: Path) -> Iterator[None]:
-    """Within, a file has all the room that was left."""
+    """Fill all free space on *disk* until the block exits."""
     with tempfile.TemporaryFile(dir=disk, buffering=0) as ballast:
         try:
             while ballast.write(bytes(1 << 20)):
@@ -55,9 +55,9 @@ def full(disk: Path) -> Iterator[None]:
 
 
 def campaign(database: str, times: int) -> tuple[int, Work, Count]:
-    """How many sign-offs were refused for want of room; what was acknowledged; what of it is there."""
+    """Return the number of sign-offs rejected for lack of space, the acknowledged work and its audit."""
     kind = "sqlite" if database == "sqlite" else "postgres"
-    settings = {"RENSHO_LOG": "json", "RENSHO_METRICS_TOKEN": "t" * 40}  # these write to the disk too
+    settings = {"RENSHO_LOG": "json", "RENSHO_METRICS_TOKEN": "t" * 40}  # These also write to the disk.
     with (
         small_disk() as disk,
         Topology(disk, NODES, kind, apart=False, settings=settings) as topology,
@@ -84,17 +84,17 @@ def campaign(database: str, times: int) -> tuple[int, Work, Count]:
 
 
 def main() -> int:
-    """Run it and print what came of it; 1 where anything was lost or doubled."""
+    """Run the test and print the results. Return 1 if anything was lost or duplicated."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--database", choices=("sqlite", "postgres"), default="sqlite")
     parser.add_argument("--times", type=int, default=5)
-    given = parser.parse_args()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
-    logging.getLogger("portal.db").setLevel(logging.CRITICAL)  # that the disk is full is what is tried
-    refused, work, found = campaign(given.database, given.times)
-    print(f"full {given.times} times on {given.database}: {refused} sign-offs refused in words, pages and the check "
-          f"of a letter answered, nothing started anew\n{work}\n{found}")  # fmt: skip
-    return 0 if found.is_clean else 1
+    options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
+    logging.getLogger("portal.db").setLevel(logging.CRITICAL)  # Disk-full errors are expected here.
+    refused, work, audit = campaign(options.database, options.times)
+    print(f"full {options.times} times on {options.database}: {refused} sign-offs refused in words, pages and the check "
+          f"of a letter answered, nothing started anew\n{work}\n{audit}")  # fmt: skip
+    return 0 if audit.is_clean else 1
 
 
 if __name__ == "__main__":

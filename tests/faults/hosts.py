@@ -1,7 +1,7 @@
-"""The topology on three hosts, each with a cable: ``python -m tests.faults.hosts`` pulls one after the other.
+"""``python -m tests.faults.hosts``: run on three hosts and cut each off the network in turn.
 
-The hosts are network namespaces of this machine; the proxy, and whoever uses the portal, are outside them.
-Needs root and the program ``ip`` (Debian, Ubuntu: iproute2).
+The hosts are network namespaces on this machine; the proxy and the clients are outside them. Requires root
+and ``ip`` (Debian, Ubuntu: iproute2).
 """
 
 import argparse
@@ -26,24 +26,24 @@ NODES = ("web1", "web2", "worker1")
 HOSTS: Final[Mapping[str, str]] = {
     "web1": "web", "web2": "web", "worker1": "worker", "primary": "data", "bucket": "data",
 }  # fmt: skip
-"""On which host a process runs; the others run outside."""
+"""The host of each process. Other processes run outside the namespaces."""
 NETWORKS = ("198.51.100", "203.0.113", "192.0.2")
-"""The first three numbers of the addresses of a run (RFC 5737: of documents, not of the internet)."""
+"""The /24 prefixes to choose from, reserved for documentation by RFC 5737."""
 
 
 def ip(*words: str) -> None:
-    """Run ``ip`` with these words. Raises `subprocess.CalledProcessError`."""
+    """Run ``ip`` with these arguments. Raises `subprocess.CalledProcessError`."""
     subprocess.run([program("ip"), *words], check=True, capture_output=True)
 
 
 def _free_network() -> str:
-    """One that neither this machine nor another run has."""
+    """Return a prefix that neither this machine nor another run uses."""
     routes = subprocess.run([program("ip"), "route"], check=True, capture_output=True, text=True).stdout
-    return next(one for one in NETWORKS if f"{one}." not in routes)
+    return next(prefix for prefix in NETWORKS if f"{prefix}." not in routes)
 
 
 def may_have_hosts() -> bool:
-    """Whether this machine lets us have namespaces; a container's root often may not."""
+    """Return True if network namespaces can be created. In a container, even root often may not."""
     mark = f"r{os.getpid()}-may"
     try:
         ip("netns", "add", mark)
@@ -55,7 +55,7 @@ def may_have_hosts() -> bool:
 
 
 class Hosts(Topology):
-    """The topology, with the processes that *hosts* names on hosts of their own."""
+    """A topology in which the processes named in *hosts* run in separate network namespaces."""
 
     def __init__(
         self,
@@ -68,11 +68,11 @@ class Hosts(Topology):
         self.numbers = {name: number for number, name in enumerate(sorted(set(hosts.values())), start=2)}
 
     def at(self, name: str) -> str:
-        """The address of the process' host."""
+        """Return the IP address of the process's host."""
         return f"{self.network}.{self.numbers[self.hosts[name]]}" if name in self.hosts else super().at(name)
 
     def within(self, name: str) -> Sequence[str]:
-        """It starts on its host."""
+        """Return the command prefix that starts a process in its host's namespace."""
         if name not in self.hosts:
             return ()
         start = (program("ip"), "netns", "exec", f"{self.mark}-{self.hosts[name]}")
@@ -81,7 +81,7 @@ class Hosts(Topology):
         return start
 
     def __enter__(self) -> Self:
-        """Lay the cables, then start everything."""
+        """Create the network, then start all processes."""
         self._end.callback(self._clear)
         try:
             self._lay()
@@ -115,7 +115,7 @@ class Hosts(Topology):
 
     @contextmanager
     def cut(self, host: str) -> Iterator[None]:
-        """Pull the host's cable, and put it back at the end."""
+        """Disconnect a host until the block exits."""
         ip("link", "set", self._cable(host), "down")
         try:
             yield
@@ -124,7 +124,7 @@ class Hosts(Topology):
 
 
 def campaign(cuts: int, *, seconds: float, letters: int, seed: int = 0) -> tuple[list[str], Work, Count]:
-    """Which cables were pulled, each up to so many *seconds*; what people had acknowledged; what of it is there."""
+    """Cause network partitions of up to *seconds*. Return them, the acknowledged work and its audit."""
     dice = random.Random(seed)
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
@@ -152,17 +152,17 @@ def campaign(cuts: int, *, seconds: float, letters: int, seed: int = 0) -> tuple
 
 
 def main() -> int:
-    """Run it and print what came of it; 1 where anything was lost or doubled."""
+    """Run the test and print the results. Return 1 if anything was lost or duplicated."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--cuts", type=int, default=30)
     parser.add_argument("--seconds", type=float, default=40)
     parser.add_argument("--letters", type=int, default=10)
-    given = parser.parse_args()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
-    logging.getLogger("portal.db").setLevel(logging.ERROR)  # that the database is gone is what is tried
-    pulled, work, found = campaign(given.cuts, seconds=given.seconds, letters=given.letters)
-    print(f"{len(pulled)} cables pulled: {', '.join(pulled)}\n{work}\n{found}")
-    return 0 if found.is_clean else 1
+    options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
+    logging.getLogger("portal.db").setLevel(logging.ERROR)  # Database outages are expected here.
+    pulled, work, audit = campaign(options.cuts, seconds=options.seconds, letters=options.letters)
+    print(f"{len(pulled)} cables pulled: {', '.join(pulled)}\n{work}\n{audit}")
+    return 0 if audit.is_clean else 1
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Processes killed at random moments while eight people sign: ``python -m tests.faults.kill --kills 500 --database sqlite``."""
+"""``python -m tests.faults.kill``: kill processes at random moments while eight users sign."""
 
 import argparse
 import os
@@ -19,10 +19,10 @@ NODES = ("web1", "web2", "worker1")
 
 
 def strike(topology: Topology, work: Work, kills: int, dice: random.Random) -> Counter[str]:
-    """Kill *kills* times a node, or one of a web node's processes; by name.
+    """Kill a node or one of its web workers *kills* times, and return the counts by name.
 
-    Only what has got as far as working is killed, and only while sign-offs are acknowledged: to kill a
-    process that still loads the program shows nothing.
+    Only processes that have started working are killed, and only while sign-offs are being acknowledged.
+    Killing a process that is still loading would prove nothing.
     """
     done: Counter[str] = Counter()
     while done.total() < kills:
@@ -33,10 +33,14 @@ def strike(topology: Topology, work: Work, kills: int, dice: random.Random) -> C
         time.sleep(dice.uniform(0, 0.5))
         (name,) = dice.choices(NODES, weights=(2, 2, 1))
         pid = topology.processes[name].pid
-        at_work = [one for one in (children(pid) if name.startswith("web") else [pid]) if _has_threads(one)]
+        at_work = [
+            process
+            for process in (children(pid) if name.startswith("web") else [pid])
+            if _has_threads(process)
+        ]
         if not at_work:
             continue
-        if name.startswith("web") and dice.random() < 0.9:  # its master starts another
+        if name.startswith("web") and dice.random() < 0.9:  # Its master starts a replacement.
             os.kill(dice.choice(at_work), signal.SIGKILL)
             done[f"a process of {name}"] += 1
         else:
@@ -47,7 +51,7 @@ def strike(topology: Topology, work: Work, kills: int, dice: random.Random) -> C
 
 
 def _has_threads(pid: int) -> bool:
-    """A web process has them from its first request on, a worker once it has begun."""
+    """Return True once a web worker has had a request, or a background worker has started."""
     try:
         return len(list(Path(f"/proc/{pid}/task").iterdir())) > 1
     except OSError:
@@ -55,13 +59,13 @@ def _has_threads(pid: int) -> bool:
 
 
 def campaign(database: str, kills: int, *, letters: int, seed: int = 0) -> tuple[Counter[str], Work, Count]:
-    """What was killed, what people had acknowledged meanwhile, and what of it is there."""
+    """Return the kill counts, the acknowledged work and its audit."""
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         mail_server() as (mail, arrived),
         Topology(
             Path(name), NODES, "sqlite" if database == "sqlite" else "postgres", apart=False,
-            # With the program loaded in a node's master, a process that is killed is soon at work again.
+            # With the application preloaded in the master, a killed worker is replaced quickly.
             settings={"GUNICORN_CMD_ARGS": "--preload", "RENSHO_MAIL": mail, "RENSHO_MAIL_FROM": "a@faults.example"},
         ) as topology,
         at_a_node(topology) as app,
@@ -80,18 +84,20 @@ def campaign(database: str, kills: int, *, letters: int, seed: int = 0) -> tuple
 
 
 def main() -> int:
-    """Run it and print what came of it; 1 where anything was lost or doubled."""
+    """Run the test and print the results. Return 1 if anything was lost or duplicated."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--kills", type=int, default=500)
     parser.add_argument("--database", choices=("sqlite", "postgres"), default="sqlite")
     parser.add_argument("--letters", type=int, default=20)
     parser.add_argument("--seed", type=int, default=int(time.time()))
-    given = parser.parse_args()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
-    print(f"seed {given.seed}", flush=True)
-    killed, work, found = campaign(given.database, given.kills, letters=given.letters, seed=given.seed)
-    print(f"{killed.total()} SIGKILLs on {given.database}: {dict(killed)}\n{work}\n{found}")
-    return 0 if found.is_clean else 1
+    options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
+    print(f"seed {options.seed}", flush=True)
+    killed, work, audit = campaign(
+        options.database, options.kills, letters=options.letters, seed=options.seed
+    )
+    print(f"{killed.total()} SIGKILLs on {options.database}: {dict(killed)}\n{work}\n{audit}")
+    return 0 if audit.is_clean else 1
 
 
 if __name__ == "__main__":

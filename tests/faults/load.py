@@ -1,8 +1,9 @@
-"""How much two web nodes, a worker and PostgreSQL on this one machine carry: ``python -m tests.faults.load``.
+"""``python -m tests.faults.load``: load-test two web nodes, a worker and PostgreSQL on this machine.
 
-First sign-offs by as many people at once as are asked for, with evidence, log entry and the receipt in the outbox: whole
-visits, then the form alone, sent within the five minutes for which a proof stands. How long the worker needs for the mail is told.
-Then the page on which strangers check letters, while others flood the sign-in and hold connections open.
+It first measures concurrent sign-offs, each with its evidence, log entry and queued receipt: whole visits,
+then the form alone, within the five minutes that a step-up proof lasts. It also reports how long the worker
+takes to send the mail. It then measures the public verification page while other clients flood the sign-in
+page and hold connections open.
 """
 
 import argparse
@@ -34,23 +35,23 @@ from tests.faults.workload import Count, People, Work, count, in_inboxes
 
 NODES = ("web1", "web2", "worker1")
 WARM = 5.0
-"""Seconds before anything is measured: first requests load what later ones find."""
+"""Warm-up seconds before measuring."""
 
 
 @dataclass(frozen=True)
 class Measured:
-    """Answers within some time, with the seconds that each took."""
+    """The response times collected during a period of *seconds*."""
 
     seconds: float
     times: Sequence[float]
 
     @property
     def rate(self) -> float:
-        """Answers a second."""
+        """Responses per second."""
         return len(self.times) / self.seconds
 
     def ms(self, share: float) -> float:
-        """The milliseconds within which this *share* of the answers came; infinite where none did."""
+        """Return the *share* quantile of response times in milliseconds, or infinity if there are none."""
         return 1000 * sorted(self.times)[int(share * (len(self.times) - 1))] if self.times else math.inf
 
     def __str__(self) -> str:
@@ -62,7 +63,7 @@ class Measured:
 
 @contextmanager
 def portal(clients: int) -> Iterator[People]:
-    """The topology, with a vote in which *clients* companies may answer."""
+    """Start the topology with a vote that is open to *clients* companies."""
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Topology(Path(name), NODES, "postgres", apart=False) as topology,
@@ -73,7 +74,7 @@ def portal(clients: int) -> Iterator[People]:
 
 @dataclass(frozen=True)
 class Carried:
-    """*forms* alone and whole *visits*; how many receipts were *waiting* after the last, and for how many seconds."""
+    """Timings of *forms* and whole *visits*, the receipts still *waiting*, and the *seconds* to send them."""
 
     forms: Measured
     visits: Measured
@@ -88,7 +89,7 @@ class Carried:
 
 
 def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
-    """Everybody signs, and signs again, for so many *seconds*; and makes whole visits for a third of them."""
+    """Measure whole visits for a third of *seconds*, then repeated sign-offs for *seconds*."""
 
     def measured(seconds: float) -> Measured:
         time.sleep(min(WARM, seconds))
@@ -100,7 +101,7 @@ def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
     def waiting() -> int:
         return db.read(outbox.backlog, system_actor(datetime.now(UTC))).waiting
 
-    people.visits = True  # first: later each company has hundreds of answers, and its page reads them all
+    people.visits = True  # Visits first: later, each company's page would read hundreds of answers.
     with people.working() as work:
         wait("everybody’s first", lambda: len(work.signed) >= len(people.coalition.signatories))
         visits = measured(seconds / 3)
@@ -111,29 +112,30 @@ def sign_offs(people: People, seconds: float) -> tuple[Carried, Work, Count]:
 
 
 def yardstick() -> str:
-    """How often a second two processes of gunicorn say "hello" here: shared machines change by the minute."""
+    """Measure "hello world" on two gunicorn workers, since a shared machine's speed varies."""
     if shutil.which("wrk") is None:
         return "not measured (apt install wrk)"
-    with socket.create_server(("127.0.0.1", 0)) as door:
-        words = f"-m gunicorn -w 2 -b fd://{door.fileno()} --no-control-socket --log-level warning"
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        words = f"-m gunicorn -w 2 -b fd://{listener.fileno()} --no-control-socket --log-level warning"
         command = [sys.executable, *words.split(), "tests.bench.baseline_app:hello()"]
-        url = f"http://127.0.0.1:{door.getsockname()[1]}/"
-        with subprocess.Popen(command, cwd=ROOT, pass_fds=[door.fileno()]) as server:
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}/"
+        with subprocess.Popen(command, cwd=ROOT, pass_fds=[listener.fileno()]) as server:
             try:
-                for seconds in (2, 3):  # the first are for its start
-                    said = subprocess.check_output(["wrk", "-t1", "-c8", f"-d{seconds}", url], text=True)
+                for seconds in (2, 3):  # The first run is a warm-up.
+                    output = subprocess.check_output(["wrk", "-t1", "-c8", f"-d{seconds}", url], text=True)
             finally:
                 server.terminate()
-    return f"{float(said.partition('Requests/sec:')[2].split()[0]):.0f}/s"
+    return f"{float(output.partition('Requests/sec:')[2].split()[0]):.0f}/s"
 
 
-# --- who checks a letter while others are a nuisance ----------------------------------------------
+# --- Verification under hostile load ---
 
 
 def verify_page(people: People, seconds: float, *, slow: int, flood: int) -> tuple[Measured, Counter[int]]:
-    """One stranger loads ``/verify`` again and again; with what the *flood* of sign-ins was answered.
+    """Time repeated loads of ``/verify``. Also return the status counts of the sign-in flood.
 
-    Meanwhile *slow* connections send a byte a second, and *flood* others guess passwords as fast as they can.
+    Meanwhile *slow* connections send one byte per second, and *flood* clients guess passwords as fast as they
+    can.
     """
     over, answers = threading.Event(), Counter[int]()
     topology = people.topology
@@ -152,13 +154,13 @@ def verify_page(people: People, seconds: float, *, slow: int, flood: int) -> tup
     with ExitStack() as stack:
         lines = [stack.enter_context(_line(topology)) for _ in range(slow)]
         threads = [threading.Thread(target=_trickle, args=(lines, over), daemon=True)]
-        threads += [threading.Thread(target=guess, args=(one,), daemon=True) for one in range(flood)]
+        threads += [threading.Thread(target=guess, args=(index,), daemon=True) for index in range(flood)]
         for thread in threads:
             thread.start()
-        stranger, times = Browser(topology.url, topology.trust, ""), []
+        visitor, times = Browser(topology.url, topology.trust, ""), []
         begun = time.monotonic()
         while (now := time.monotonic()) < begun + seconds:
-            assert stranger.get("/verify").status == 200
+            assert visitor.get("/verify").status == 200
             times.append(time.monotonic() - now)
             time.sleep(0.05)
         if flood:
@@ -175,7 +177,7 @@ def _line(topology: Topology) -> ssl.SSLSocket:
 
 
 def _trickle(lines: Sequence[ssl.SSLSocket], over: threading.Event) -> None:
-    """A request on every line that never ends; whoever is sent away comes no more."""
+    """Send an endless request on each connection, dropping those that the server closes."""
     open_ = list(lines)
     for byte in b"GET /verify HTTP/1.1\r\nHost: localhost\r\nX-Slow: " + b"x" * 100_000:
         for line in list(open_):
@@ -188,25 +190,25 @@ def _trickle(lines: Sequence[ssl.SSLSocket], over: threading.Event) -> None:
 
 
 def main() -> int:
-    """Run both and print the figures; 1 where a goal is missed."""
+    """Run both tests and print the results. Return 1 if a goal is missed."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--clients", type=int, default=16)
     parser.add_argument("--seconds", type=float, default=30)
-    given = parser.parse_args()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that all that was started ends with it
-    with portal(given.clients) as people:
+    options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
+    with portal(options.clients) as people:
         print(f"this machine now, Flask’s “hello”: {yardstick()} (the reference machine: 6614/s)", flush=True)
-        carried, work, found = sign_offs(people, given.seconds)
-        print(f"{given.clients} people at once\n{carried}\n{work}\n{found}", flush=True)
-        alone, _ = verify_page(people, given.seconds / 3, slow=0, flood=0)
+        carried, work, audit = sign_offs(people, options.seconds)
+        print(f"{options.clients} people at once\n{carried}\n{work}\n{audit}", flush=True)
+        alone, _ = verify_page(people, options.seconds / 3, slow=0, flood=0)
         print(f"/verify: {alone}", flush=True)
-        troubled, answers = verify_page(people, given.seconds, slow=200, flood=8)
+        troubled, answers = verify_page(people, options.seconds, slow=200, flood=8)
         print(f"/verify with 200 slow connections and 8 guessing passwords ({dict(answers)}): {troubled}")
     goals = {
         "150 sign-offs a second": carried.forms.rate >= 150,
         "19 of 20 within 400 ms": carried.forms.ms(0.95) <= 400,
         "no error": not work.again,
-        "nothing lost or doubled": found.is_clean,
+        "nothing lost or doubled": audit.is_clean,
         "/verify within a second, 19 of 20": troubled.ms(0.95) < 1000,
     }
     for goal, is_met in goals.items():

@@ -1,7 +1,7 @@
-"""Each act that a form of the portal sends, with each statement that it takes failed once in turn.
+"""Submit every form of the portal with each of its SQL statements failing in turn.
 
-After each failure the answer must be a refusal, and every table as it was; after the last one, the same
-request without a failure does what it does.
+After each failure the response must be an error and all tables must be unchanged. Finally, the same request
+must succeed without a failure.
 """
 
 from __future__ import annotations
@@ -27,25 +27,25 @@ ACTORS = (*MEMBERS_ALONE, *STAFF_ALONE, "no seat", "anonymous")
 APART = {
     "throttle": "attempts are counted before they are looked at",
 }
-"""Tables whose rows are kept by a transaction of their own, and why."""
+"""Tables that are written in a separate transaction, with the reason."""
 MOST = 2_000
-"""Statements of one request: more are an endless loop."""
+"""More statements than this in one request mean an endless loop."""
 
 
 def digests(database: db.Database) -> dict[str, str]:
-    """By table, a digest over all its rows, but for those of `APART`."""
-    found = {}
+    """Return a digest of each table's rows, except for `SEPARATELY_COMMITTED`."""
+    by_table = {}
     with database.read.connect() as connection:
         for table in db.Base.metadata.sorted_tables:
             if table.name not in APART:
                 rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(table)))
-                found[table.name] = sha256("\n".join(rows).encode()).hexdigest()
-    return found
+                by_table[table.name] = sha256("\n".join(rows).encode()).hexdigest()
+    return by_table
 
 
 @dataclass(frozen=True)
 class Snapshot:
-    """A database as it was, to go back to it."""
+    """A database snapshot that can be restored."""
 
     database: db.Database
     where: str
@@ -60,7 +60,7 @@ class Snapshot:
 
 
 def seen(database: db.Database) -> None:
-    """Have every session seen just now, for an hour: that it is written down is not what is looked at here."""
+    """Mark every session as active for the next hour, so that requests do not write that update."""
     table = db.Base.metadata.tables["session"]
     with database.write.begin() as connection:
         connection.execute(sa.update(table).values(last_seen_at=datetime.now(UTC) + timedelta(hours=1)))
@@ -68,21 +68,21 @@ def seen(database: db.Database) -> None:
 
 @dataclass
 class Found:
-    """What a campaign has met: how many statements failed, in how many acts, and what went wrong."""
+    """The results of a run: the number of failed statements and actions, and the violations."""
 
     failed: int = 0
     acts: int = 0
     violations: list[str] = field(default_factory=list)
     useless: list[str] = field(default_factory=list)
-    """Acts that nobody could do even without a failure."""
+    """Actions that no persona could perform even without a failure."""
 
 
 Send = Callable[[], TestResponse]
-"""Sends one form, as somebody who may: each time anew."""
+"""A function that submits a form as an authorised user, with a new body each time."""
 
 
 def possible(made: World, rule: Rule, snapshot: Snapshot, failing: Failing) -> Send | None:
-    """The act of a route by the first who can do it; None where nobody can. Nothing of the try is kept."""
+    """Return a sender for the first persona who can use the route, or None. Changes are undone."""
     for persona in ACTORS:
         (address,) = walk.addresses(made, rule, persona, "own")
         send = partial(walk.ask, made, rule, "POST", persona, address, partial(_spared, failing))
@@ -96,7 +96,7 @@ def possible(made: World, rule: Rule, snapshot: Snapshot, failing: Failing) -> S
 
 
 def _spared(failing: Failing, endpoint: str, made: World) -> object:
-    """What the form sends; looking that up is the test's own business, and does not fail."""
+    """Build the form's body, with fault injection suspended for the test's own queries."""
     nth = failing.nth
     failing.begin(0)
     body = body_for(endpoint, made)
@@ -105,7 +105,7 @@ def _spared(failing: Failing, endpoint: str, made: World) -> object:
 
 
 def fail_each(name: str, send: Send, snapshot: Snapshot, failing: Failing, found: Found) -> None:
-    """Do *send* until it meets no failure any more, each time with the next statement failed."""
+    """Call *send* repeatedly, failing each statement in turn, and record violations in *found*."""
     failing.begin(0)
     send()
     wanted = changed(snapshot)
@@ -115,7 +115,7 @@ def fail_each(name: str, send: Send, snapshot: Snapshot, failing: Failing, found
         failing.begin(nth)
         try:
             answer, trouble = send(), ""
-        except Exception as error:  # a server would say no more than "Internal Server Error"
+        except Exception as error:  # A server would show only "Internal Server Error".
             answer, trouble = None, f"no page: {type(error).__name__}"
         at, failing.nth = "".join(failing.failed[:1]), 0
         now = changed(snapshot) if failing.commits else set()
@@ -126,29 +126,31 @@ def fail_each(name: str, send: Send, snapshot: Snapshot, failing: Failing, found
                 found.violations.append(f"{name}: it does not go on afterwards")
             return
         found.failed += 1
-        found.violations += [f"{name}, {nth}. {at}: {one}" for one in wrong(answer, now, wanted, trouble)]
+        found.violations += [
+            f"{name}, {nth}. {at}: {problem}" for problem in wrong(answer, now, wanted, trouble)
+        ]
     raise AssertionError(f"{name} has no end")
 
 
 def changed(snapshot: Snapshot) -> set[str]:
-    """The tables that are no more as they were."""
+    """Return the tables that differ from the snapshot."""
     return {name for name, value in digests(snapshot.database).items() if value != snapshot.digests[name]}
 
 
 def wrong(answer: TestResponse | None, now: set[str], wanted: set[str], trouble: str) -> Iterator[str]:
-    """What is wrong with an answer that met a failure, after which the tables *now* are others."""
+    """Yield the problems with a response after a failure, given the changed tables *now*."""
     if answer is None:
         yield trouble
     elif answer.status_code >= 500:
-        said = answer.text.lower()
-        clear = "nothing was changed" in said or "look first whether it was done" in said
-        if "traceback" in said or not clear:
+        text = answer.text.lower()
+        clear = "nothing was changed" in text or "look first whether it was done" in text
+        if "traceback" in text or not clear:
             yield f"{answer.status_code} without a clear sentence"
     elif answer.status_code >= 400:
         yield f"answered {answer.status_code}, as if the request were wrong"
     elif now != wanted:
         yield f"said to be done, but changed were {sorted(now)} and not {sorted(wanted)}"
     if answer is not None and now == wanted and "look first whether it was done" in answer.text.lower():
-        return  # done whole; what failed was the page after it, which does not deny that
+        return  # Fully committed. Only the following page failed, and it allows for that.
     if now and (answer is None or answer.status_code >= 400):
         yield f"refused, but changed were {sorted(now)}"

@@ -1,6 +1,6 @@
-"""What many associations would need: the tables of docs/scaling.md, from measured costs and one's own assumptions.
+"""Capacity planning: compute the tables of docs/scaling.md from measured costs and assumptions.
 
-``python -m tests.faults.scaling --core-speed 2 --machine 8`` works them out for other processors and prices.
+``python -m tests.faults.scaling --core-speed 2 --machine 8`` recomputes them for other processors and prices.
 """
 
 import argparse
@@ -14,7 +14,7 @@ SIZES = (10, 100, 1_000)
 
 @dataclass(frozen=True)
 class Costs:
-    """Processor seconds of the measured core, and bytes in the database: ``python -m tests.faults.costs``."""
+    """CPU seconds and database bytes per action, as measured by ``python -m tests.faults.costs``."""
 
     page: float = 0.017
     signoff: float = 0.011
@@ -26,31 +26,31 @@ class Costs:
     work_bytes: int = 1_380
     letter_bytes: int = 142_000
     idle_memory: float = 0.15
-    """GB of one process's own (PSS)."""
+    """GB per process (PSS)."""
     idle_worker: float = 0.04
-    """Of a core."""
+    """Fraction of a core."""
 
 
 @dataclass(frozen=True)
 class Use:
-    """What one association does for a letter, of which it writes one a month."""
+    """One association's activity per letter, at one letter a month."""
 
     members: int = 500
     people: int = 1_000
     works: int = 1_000_000
     pages: int = 20
-    """Each person's."""
+    """Per user."""
     messages: int = 6
-    """To each person."""
+    """Per user."""
     verified: int = 2_000
-    """Looks at the letter's public page."""
+    """Views of the letter's public page."""
     changed: float = 0.1
-    """Of the works, from one letter to the next."""
+    """Fraction of the works that change between letters."""
 
 
 @dataclass(frozen=True)
 class Prices:
-    """In any currency, a month; and how fast a core is, the measured one being 1."""
+    """Monthly prices in any currency, and the speed of a core relative to the measured one."""
 
     machine: float = 8
     """With 4 cores and 8 GB."""
@@ -61,7 +61,7 @@ class Prices:
 
 @dataclass(frozen=True)
 class Needs:
-    """Of so many associations. ``cores`` is for the busiest hour, half used."""
+    """The resources for a number of associations. ``cores`` covers the busiest hour at half load."""
 
     associations: int
     cores: float
@@ -74,7 +74,7 @@ class Needs:
 
 
 def seconds_of_a_letter(costs: Costs, use: Use) -> float:
-    """The processor time of everything from the invitation to the last reader."""
+    """Return the total CPU seconds for one letter, from the invitations to the last reader."""
     return (
         costs.page * (use.people * use.pages + use.verified)
         + costs.signoff * use.members
@@ -85,7 +85,7 @@ def seconds_of_a_letter(costs: Costs, use: Use) -> float:
 
 
 def gigabytes(costs: Costs, use: Use, years: int = 3) -> float:
-    """The database of one association after so many years."""
+    """Return the size in GB of one association's database after *years*."""
     letter = (
         use.members * costs.signoff_bytes
         + use.people * use.messages * costs.message_bytes
@@ -95,10 +95,10 @@ def gigabytes(costs: Costs, use: Use, years: int = 3) -> float:
 
 
 def needs(associations: int, costs: Costs, use: Use, prices: Prices, *, shared: bool = False) -> Needs:
-    """What *associations* need, each with an installation of its own, or in processes *shared* by all.
+    """Return the resources for *associations*, each with its own installation or *shared* processes.
 
-    A third of a letter's work comes in the hour before its deadline, and one association in ten has its
-    deadline in the same hour.
+    Assumes that a third of a letter's work comes in the hour before its deadline, and that one association in
+    ten has its deadline in the same hour.
     """
     at_once = max(1, associations // 10)
     cores = at_once * seconds_of_a_letter(costs, use) / 3 / 3_600 / 0.5 / prices.core_speed
@@ -106,39 +106,40 @@ def needs(associations: int, costs: Costs, use: Use, prices: Prices, *, shared: 
     idle = (1 if shared else associations) * costs.idle_worker / prices.core_speed
     memory = processes * costs.idle_memory
     database = associations * gigabytes(costs, use)
-    # Two for the portal at least, lest one be missed; and PostgreSQL with its standby, a tenth of its data in memory.
+    # At least two machines for the portal, for redundancy. PostgreSQL and its standby keep a tenth of the
+    # data in memory.
     machines = max(2, ceil((cores + idle) / 4), ceil(memory / 8)) + 2 * max(1, ceil(database / 80))
     money = machines * prices.machine + 2 * database * prices.disk
     return Needs(associations, cores, idle, memory, database, 2 * processes, machines, money)
 
 
 def table(costs: Costs, use: Use, prices: Prices, *, shared: bool) -> str:
-    """A line for each of `SIZES`, in Markdown."""
+    """Return a Markdown table with a row for each of `SIZES`."""
     lines = [
         "| Associations | Cores, busiest hour | Cores, idle workers | Memory, GB | Database, GB | Connections | Machines | € a month |",
         "|---:|---:|---:|---:|---:|---:|---:|---:|",
     ]
     for size in SIZES:
-        one = needs(size, costs, use, prices, shared=shared)
+        row = needs(size, costs, use, prices, shared=shared)
         lines.append(
-            f"| {size:,} | {one.cores:.1f} | {one.idle_cores:.1f} | {one.memory:,.1f} | {one.database:,.0f} "
-            f"| {one.connections:,} | {one.machines:,} | {one.money:,.0f} |"
+            f"| {size:,} | {row.cores:.1f} | {row.idle_cores:.1f} | {row.memory:,.1f} | {row.database:,.0f} "
+            f"| {row.connections:,} | {row.machines:,} | {row.money:,.0f} |"
         )
     return "\n".join(lines)
 
 
 def main() -> None:
-    """Print both tables, with whatever was given otherwise."""
+    """Print both tables, applying any overrides from the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
     for group in (Costs, Use, Prices):
-        for one in fields(group):
+        for field in fields(group):
             parser.add_argument(
-                f"--{one.name.replace('_', '-')}", type=type(one.default), default=one.default
+                f"--{field.name.replace('_', '-')}", type=type(field.default), default=field.default
             )
-    given = vars(parser.parse_args())
+    options = vars(parser.parse_args())
 
     def chosen(group: type[T]) -> T:
-        return group(**{one.name: given[one.name] for one in fields(group)})
+        return group(**{field.name: options[field.name] for field in fields(group)})
 
     for heading, shared in (("An installation for each", False), ("Processes shared by all", True)):
         print(f"{heading}:\n\n{table(chosen(Costs), chosen(Use), chosen(Prices), shared=shared)}\n")

@@ -1,4 +1,4 @@
-"""People at work while something breaks, and the count afterwards: nothing acknowledged lost, nothing doubled."""
+"""A workload for fault tests, and an audit that nothing acknowledged was lost or duplicated."""
 
 import random
 import re
@@ -34,24 +34,24 @@ from tests.support.sessions import next_code
 
 T = TypeVar("T")
 PATIENCE = 120.0
-"""Seconds within which somebody who asks again and again must be heard."""
+"""Seconds within which a retried request must succeed."""
 
 
 @dataclass
 class Work:
-    """What people did: ``signed`` and ``issued`` are what the portal acknowledged, by the form's key or the letter."""
+    """What the portal acknowledged: ``signed`` by idempotency key, and ``issued`` by letter ID."""
 
     signed: dict[str, str] = field(default_factory=dict)
     issued: dict[str, str] = field(default_factory=dict)
     checkpoints: set[str] = field(default_factory=set)
     again: Counter[str] = field(default_factory=Counter)
-    """Why something was sent once more."""
+    """Retry counts, by reason."""
     seconds: list[float] = field(default_factory=list)
-    """How long each sign-off took until it was acknowledged, repetitions included."""
+    """Seconds until each sign-off was acknowledged, including retries."""
     heard: dict[int, float] = field(default_factory=dict)
-    """By the number of a signatory, when the last sign-off was acknowledged (`time.monotonic`)."""
+    """By signatory index, the `time.monotonic` of the last acknowledged sign-off."""
     broken: list[BaseException] = field(default_factory=list)
-    """Whatever ended somebody's work early."""
+    """Exceptions that ended a thread early."""
 
     def __str__(self) -> str:
         again = ", ".join(f"{count} × {why}" for why, count in self.again.most_common()) or "nothing"
@@ -64,21 +64,21 @@ class Work:
 
 @dataclass
 class People:
-    """Signatories who answer without end, staff that issues letters, and somebody who watches the log."""
+    """Simulated users: signatories who keep signing, staff who issue letters, and a log monitor."""
 
     topology: Topology
     app: Flask
     coalition: Coalition
     work: Work = field(default_factory=Work)
     visits: bool = False
-    """Whether each sign-off is a whole visit: a new connection and session, the page, a code of the app, the receipt."""
+    """If true, each sign-off is a whole visit: new connection and session, page, TOTP code, receipt."""
     _over: threading.Event = field(default_factory=threading.Event)
     _hurry: threading.Event = field(default_factory=threading.Event)
 
     def browser(self, who: int | None = None) -> Browser:
-        """A browser of the signatory with this number; None: of staff."""
+        """Return a browser for the signatory with this index, or for staff if it is None."""
         seated = self.coalition.staff if who is None else self.coalition.signatories[who]
-        # Each company from an address of its own: a code whose check was cut off counts as a wrong one there.
+        # Use one IP address per company: an interrupted code check counts as a failure for its address.
         address = (
             f"127.0.{1 + who // 250}.{1 + who % 250}" if who is not None and sys.platform == "linux" else ""
         )
@@ -86,9 +86,10 @@ class People:
 
     @contextmanager
     def working(self, *, pause: float = 0.0, between_letters: float | None = 1.0) -> Iterator[Work]:
-        """They work until the block ends, and finish what they have begun.
+        """Run the users until the block exits, then let them finish their current actions.
 
-        Seconds: *pause* between two sign-offs, and *between_letters*; None: one letter, until `issue_the_rest`.
+        *pause* is the seconds between sign-offs, and *between_letters* those between letters. If the latter
+        is None, only one letter is issued until `issue_the_rest` is called.
         """
         jobs: list[Callable[[], None]] = [
             partial(self._signs, number, pause) for number in range(len(self.coalition.signatories))
@@ -107,43 +108,45 @@ class People:
             self.issue_the_rest()
             for thread in threads:
                 thread.join(2 * PATIENCE)
-            if self.work.broken:  # the reason, also where somebody waits in vain for those who gave up
+            if self.work.broken:  # Raise the root cause, even if the block timed out because of it.
                 self.work.broken[0].add_note(self._how_it_stands())
                 raise self.work.broken[0]
             assert not any(thread.is_alive() for thread in threads), "somebody waits without end"
 
     def _how_it_stands(self) -> str:
-        """What was done, and the last complaints of each node: its folder is gone when somebody reads this."""
-        said = [str(self.work)]
+        """Summarise the work and each node's last errors, since the logs are deleted afterwards."""
+        report = [str(self.work)]
         for name in self.topology.nodes:
             lines = (self.topology.folder / f"{name}.log").read_text("utf-8").splitlines()
             complaints = [line for line in lines if not re.search(r"(?i)\binfo\b", line)]
-            said += [f"{name}: {line[:300]}" for line in complaints[-15:]]
-        return "\n".join(said)
+            report += [f"{name}: {line[:300]}" for line in complaints[-15:]]
+        return "\n".join(report)
 
     def issue_the_rest(self) -> None:
-        """Have staff issue the letters that are left without a pause."""
+        """Have staff issue the remaining letters without pausing."""
         self._hurry.set()
 
     def await_the_worker(self) -> None:
-        """Until it has signed a new checkpoint by itself: `finish` would hide one that never came back."""
+        """Wait for the worker to sign new checkpoints. `finish_pending_jobs` would hide a dead worker."""
         seen = len(self.work.checkpoints)
         wait("the worker", lambda: len(self.work.checkpoints) > seen + 1, PATIENCE)
 
     def await_everybody(self) -> float:
-        """Until each signatory has had a sign-off acknowledged from now on; how many seconds that took."""
+        """Wait until every signatory has a new sign-off acknowledged, and return the seconds taken."""
         now, numbers = time.monotonic(), range(len(self.coalition.signatories))
-        return wait("everybody", lambda: all(self.work.heard.get(one, 0) > now for one in numbers), PATIENCE)
+        return wait(
+            "everybody", lambda: all(self.work.heard.get(number, 0) > now for number in numbers), PATIENCE
+        )
 
     def await_staff(self) -> None:
-        """Until one more letter is issued, if any is left."""
+        """Wait until one more letter is issued, if any remain."""
         wanted = min(len(self.work.issued) + 1, len(self.coalition.letters))
         wait("staff", lambda: len(self.work.issued) >= wanted, PATIENCE)
 
     def reader(self) -> Callable[[], float]:
-        """For a time in which nothing can be written: what has staff load pages and a stranger check a letter.
+        """Return a function that times read-only use: loading pages as staff and verifying a letter.
 
-        It gives the seconds that this took. The letter is the first that is sealed, which is waited for.
+        It is meant for periods when writes fail. This method waits until the first letter is sealed.
         """
         wait("a letter", lambda: bool(_editions(self.app)), PATIENCE)
         staff, letter = self.browser(), _editions(self.app)[0]
@@ -158,16 +161,17 @@ class People:
         return read
 
     def await_refusals(self, words: str) -> int:
-        """Until as many more answers as there are signatories have said these *words*; how many did."""
+        """Wait for as many new errors containing *words* as there are signatories. Return their number."""
 
-        def said() -> int:
+        def count_matches() -> int:
             return sum(times for why, times in self.work.again.copy().items() if words in why)
 
-        before = said()
+        before = count_matches()
         wait(
-            f"“{words}”", lambda: said() - before >= len(self.coalition.signatories) or bool(self.work.broken)
+            f"“{words}”",
+            lambda: count_matches() - before >= len(self.coalition.signatories) or bool(self.work.broken),
         )
-        return said() - before
+        return count_matches() - before
 
     def _noting(self, job: Callable[[], None]) -> None:
         try:
@@ -180,9 +184,7 @@ class People:
         while not self._over.is_set():
             key, begun = new_id(), time.monotonic()
             while key not in self.work.signed:
-                if (
-                    who is None
-                ):  # at first; and where an answer was lost, perhaps the cookie's new token with it
+                if who is None:  # At first, and after a lost response, which may have held a new cookie.
                     browser = self._patiently(begun, partial(self.browser, number))
                     who = Signatory(browser, email, self.coalition.vote)
                     code = self._patiently(begun, partial(next_code, email))
@@ -190,7 +192,7 @@ class People:
                 if given is None:
                     who = who if who.was_told_to_wait and code is None else None
                 else:
-                    self.work.signed[key], code = given, None  # which is good for five minutes
+                    self.work.signed[key], code = given, None  # The code stays valid for five minutes.
             if self.visits:
                 assert browser.get(f"/signoffs/{given}").status == 200
                 who = None
@@ -199,7 +201,7 @@ class People:
             self._over.wait(pause)
 
     def _issues(self, pause: float | None) -> None:
-        """Staff issues one letter after the other, spread over the time there is."""
+        """Issue the letters one by one, waiting *pause* seconds after each."""
         email = self.coalition.staff.email
         for letter_id in self.coalition.letters:
             begun = time.monotonic()
@@ -219,7 +221,10 @@ class People:
                 self.work.checkpoints.add(answer.text)
 
     def _once(self, begun: float, ask: Callable[[], T]) -> T | None:
-        """Its answer, or None where there was none; whoever asked then waits a moment, but not for ever."""
+        """Return the result of *ask*, or None after a retryable error and a short wait.
+
+        Raises `TimeoutError` once `RETRY_TIMEOUT` has passed since *begun*.
+        """
         try:
             return ask()
         except (OSError, Busy) as error:
@@ -235,32 +240,34 @@ class People:
         return None
 
     def _patiently(self, begun: float, ask: Callable[[], T]) -> T:
-        while (found := self._once(begun, ask)) is None:
+        while (result := self._once(begun, ask)) is None:
             pass
-        return found
+        return result
 
 
-# --- the count ------------------------------------------------------------------------------------
+# --- Audit ---
 
 
 @dataclass(frozen=True)
 class Count:
-    """What was lost or doubled, each with what it is; empty where all is well."""
+    """Descriptions of everything lost, duplicated or corrupt. All are empty if the run was clean."""
 
     lost: tuple[str, ...]
     doubled: tuple[str, ...]
     broken: tuple[str, ...]
     messages: int
     repeated: int
-    """Messages that arrived once more, under the same Message-ID: SMTP cannot say whether a server took what
-    a worker handed it in the moment of its death (RFC 1047)."""
+    """Number of messages redelivered with the same Message-ID.
+
+    SMTP cannot tell whether a server accepted a message just as the worker died (RFC 1047).
+    """
 
     def __str__(self) -> str:
-        said = (
+        summary = (
             f"{len(self.lost)} lost, {len(self.doubled)} doubled, log: {len(self.broken)} faults; "
             f"{self.messages} messages arrived, {self.repeated} of them again under the same Message-ID"
         )
-        return "\n".join([said, *self.lost[:10], *self.doubled[:10], *self.broken[:10]])
+        return "\n".join([summary, *self.lost[:10], *self.doubled[:10], *self.broken[:10]])
 
     @property
     def is_clean(self) -> bool:
@@ -268,7 +275,7 @@ class Count:
 
 
 def finish(app: Flask) -> None:
-    """Do what workers had begun when they were ended, as if their leases were over."""
+    """Run the jobs that killed workers left unfinished, as if their leases had expired."""
     app.extensions["rensho-worker"]().drain(datetime.now(UTC) + timedelta(minutes=5))
 
 
@@ -280,13 +287,13 @@ def _editions(app: Flask) -> list[bytes]:
 
 
 def in_inboxes(folder: Path) -> Counter[str]:
-    """The ids of the messages that nodes below *folder* have written to files."""
+    """Count the messages that nodes under *folder* wrote to files, by ID."""
     return Counter(path.stem for path in folder.rglob("*.eml"))
 
 
 @contextmanager
 def mail_server() -> Iterator[tuple[str, Counter[str]]]:
-    """A mail server on this machine: its address, and how often each message has arrived, by its id."""
+    """Run a local SMTP server. Yield its URL and the delivery count of each message ID."""
     arrived, port = Counter[str](), free_port()
 
     class Counting:
@@ -303,7 +310,10 @@ def mail_server() -> Iterator[tuple[str, Counter[str]]]:
 
 
 def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -> Count:
-    """Compare what was acknowledged with what there is, and with the messages that *arrived*; after `finish`."""
+    """Compare the acknowledged work with the database and the mail that *arrived*.
+
+    Call `finish_pending_jobs` first.
+    """
     house: Installation = app.extensions["rensho-house"]
     lost, doubled, broken = list[str](), list[str](), list[str]()
     with db.current().read.connect() as connection:
@@ -327,15 +337,19 @@ def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -
         issues = rows("SELECT letter_id, id, state, reference FROM letter_issue")
         messages = rows("SELECT id, key, state FROM message")
     by_key = dict(placed)
-    lost += [f"sign-off {one}" for key, one in work.signed.items() if by_key.get(key) != one]
-    lost += [f"message {key}: {state}" for one, key, state in messages if state != "sent" or not arrived[one]]
-    doubled += [f"message {one} without a row" for one in arrived.keys() - {row[0] for row in messages}]
-    lost += [f"log entry of {one}" for _key, one in placed if not logged[one]]
-    lost += [f"receipt of {one}" for _key, one in placed if not receipts[one]]
+    lost += [f"sign-off {row_id}" for key, row_id in work.signed.items() if by_key.get(key) != row_id]
+    lost += [
+        f"message {key}: {state}" for row_id, key, state in messages if state != "sent" or not arrived[row_id]
+    ]
+    doubled += [f"message {row_id} without a row" for row_id in arrived.keys() - {row[0] for row in messages}]
+    lost += [f"log entry of {row_id}" for _key, row_id in placed if not logged[row_id]]
+    lost += [f"receipt of {row_id}" for _key, row_id in placed if not receipts[row_id]]
     doubled += [f"sign-off {key}" for key, times in Counter(key for key, _ in placed).items() if times > 1]
-    doubled += [f"{what} of {one}" for what, found in (("log entry", logged), ("receipt", receipts)) for one, times in found.items() if times > 1]  # fmt: skip
-    by_letter = {letter_id: (one, state) for letter_id, one, state, _ in issues}
-    lost += [f"letter {key}" for key, one in work.issued.items() if by_letter.get(key) != (one, "sealed")]
+    doubled += [f"{what} of {row_id}" for what, counts in (("log entry", logged), ("receipt", receipts)) for row_id, times in counts.items() if times > 1]  # fmt: skip
+    by_letter = {letter_id: (row_id, state) for letter_id, row_id, state, _ in issues}
+    lost += [
+        f"letter {key}" for key, row_id in work.issued.items() if by_letter.get(key) != (row_id, "sealed")
+    ]
     doubled += [f"letter {key}" for key, times in Counter(row[0] for row in issues).items() if times > 1]
     numbers = sorted(int(reference.rsplit("-", 1)[1]) for *_, reference in issues)
     if numbers != list(range(1, len(issues) + 1)):
@@ -348,11 +362,11 @@ def count(app: Flask, coalition: Coalition, work: Work, arrived: Counter[str]) -
 
 
 def _faults(session: sa.orm.Session, _act: object, *, house: Installation, work: Work) -> list[str]:
-    """What is wrong with the log; and checkpoints that somebody read and that it does not continue."""
-    found = [str(one) for one in integrity.check(session, house.log_key).problems]
+    """Return the log's integrity problems, and any observed checkpoint that it does not extend."""
+    problems = [str(problem) for problem in integrity.check(session, house.log_key).problems]
     size = log.size(session)
     for text in work.checkpoints:
         point = open_checkpoint(text, house.log_key.verifier)
         if point.size > size or log._root(session, point.size) != point.root:
-            found.append(f"the checkpoint over {point.size} entries is of another log")
-    return found
+            problems.append(f"the checkpoint over {point.size} entries is of another log")
+    return problems

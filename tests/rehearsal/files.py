@@ -1,4 +1,4 @@
-"""The small invented association of these tests: four members, their works lists, and how to rehearse with them."""
+"""Input files for rehearsal tests: four fictional members and their works lists."""
 
 import subprocess
 from dataclasses import dataclass
@@ -31,7 +31,7 @@ WORKS = {
 
 @dataclass(frozen=True)
 class Inputs:
-    """A members table and a folder of lists in *folder*, and where the files go."""
+    """The paths of the members table, the works lists and the output, under *folder*."""
 
     folder: Path
 
@@ -61,7 +61,7 @@ def rehearse(
     given: Inputs, *, works: Path | None = None, brief: Path | None = None, quorum: str = "2/3",
     approve: int | None = None, order: str = "gojuon",
 ) -> bool:  # fmt: skip
-    """The rehearsal in this process."""
+    """Run the rehearsal in this process."""
     return runner.rehearse(
         given.members, works or given.works, given.out,
         brief=brief, quorum_rule=quorum, approve=approve, order=order, make_worker=make_worker, language="en",
@@ -71,7 +71,7 @@ def rehearse(
 def verify_offline(
     data: Path, file: Path, beside: Path, edition: str, *more: str
 ) -> subprocess.CompletedProcess[str]:
-    """``rensho verify --offline`` of *file* with the key, certificate and proof of the rehearsal in *beside*."""
+    """Run ``rensho verify --offline`` on *file*, with the key, certificate and proof in *beside*."""
     return run_command(
         data, "verify", "--offline", "--key", beside / "log.vkey", "--cert", beside / "seal.pem",
         "--proof", beside / f"letter.{edition}.tlog-proof", *more, file,

@@ -1,4 +1,4 @@
-"""A small installation whose letter is out, and empty ones to put its backup into."""
+"""Fixtures for backup tests: a small installation with an issued letter, and empty ones to restore to."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -23,7 +23,7 @@ def quick_passphrases(monkeypatch) -> None:
 
 
 def stamp(database: db.Database) -> None:
-    """Have the tables, which tests copy from a template, say of which migration they are."""
+    """Stamp a database that was copied from the template with the newest migration."""
     with database.write.begin() as connection:
         connection.exec_driver_sql("CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)")
         connection.exec_driver_sql(f"INSERT INTO alembic_version VALUES ('{db.migrating._head()}')")
@@ -31,15 +31,15 @@ def stamp(database: db.Database) -> None:
 
 @pytest.fixture
 def house(tmp_path) -> Installation:
-    made = open_test_house(tmp_path / "house")
-    mailer.configure(delivery.mailer_for(made.settings))
-    return made
+    installation = open_test_house(tmp_path / "house")
+    mailer.configure(delivery.mailer_for(installation.settings))
+    return installation
 
 
 def issue(stage, house: Installation) -> None:
-    """A letter with its number, sealed and logged; the round is open and everybody may still answer."""
+    """Carry, countersign, issue and seal the letter of the stage's open round."""
     for exhibit in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
-        house.files.put(str(exhibit.number).encode())  # as the stage has described it
+        house.files.put(str(exhibit.number).encode())  # The content that the stage's digest refers to.
     stage.carry()
     stage.countersign()
     db.run(issuance.reserve, stage.staff, letter_id=stage.letter_id, house=house)
@@ -51,8 +51,8 @@ def issue(stage, house: Installation) -> None:
 
 @pytest.fixture
 def empty(request, tmp_path) -> Iterator[Callable[[str], Installation]]:
-    """Makes an installation without anything, on ``sqlite`` or ``postgres``, and has it in use."""
-    made: list[db.Database] = []
+    """Yield a factory for empty installations on ``sqlite`` or ``postgres``. Each becomes current."""
+    databases: list[db.Database] = []
 
     def make(kind: str) -> Installation:
         folder: Path = tmp_path / new_id()
@@ -62,10 +62,10 @@ def empty(request, tmp_path) -> Iterator[Callable[[str], Installation]]:
             request.getfixturevalue("postgres_admin").exec_driver_sql(f"CREATE DATABASE {name}")
             url = request.getfixturevalue("postgres_cluster") % name
         folder.mkdir()
-        made.append(db.Database(url))
-        db.use(made[-1])
+        databases.append(db.Database(url))
+        db.use(databases[-1])
         return open_house(_settings(folder))
 
     yield make
-    for one in made:
-        one.dispose()
+    for database in databases:
+        database.dispose()

@@ -1,4 +1,4 @@
-"""An installation whose database is at the newest migration, on either kind."""
+"""Fixtures for monitoring tests: an installation at the newest migration, on either database."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.letters.world import open_test_house
 
 
 def set_migration(database: db.Database, number: str | None) -> None:
-    """Have the database say that this is its newest migration."""
+    """Stamp the database with the migration *number*, or clear the stamp if it is None."""
     with database.write.begin() as connection:
         connection.exec_driver_sql("CREATE TABLE IF NOT EXISTS alembic_version (version_num VARCHAR(32))")
         connection.exec_driver_sql("DELETE FROM alembic_version")
