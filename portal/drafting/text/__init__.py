@@ -1,1 +1,1 @@
-"""Document model, diff, merge, redline; no I/O."""
+"""The document model of a letter, with diff, merge and redline. No I/O."""

@@ -1,6 +1,6 @@
-"""Which passage of a newer text continues which of an older one, also moved or reworded. Pure.
+"""Match the passages of two versions of a text, including moved and reworded ones.
 
-By this comments follow their passage over revisions, and a paragraph keeps its id while others come and go.
+This keeps comments anchored and block ids stable across revisions.
 """
 
 from __future__ import annotations
@@ -18,31 +18,31 @@ from portal.drafting.text.diff import tokens
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 
 Place = tuple[str, str]
-"""A section's id and the id of a block in it; a heading is ``("facts", "")``, the subject ``("", "")``."""
+"""A (section id, block id) pair. A heading is ``("facts", "")`` and the subject is ``("", "")``."""
 
 ALIKE: Final = 0.5
-"""How much of two texts must be the same (0 to 1) for one to continue the other within its section."""
+"""Minimum similarity (0 to 1) for two blocks in the same section to match."""
 ALIKE_ELSEWHERE: Final = 0.7
-"""The same where the passage would have moved to another section."""
+"""Minimum similarity for two blocks in different sections to match."""
 
 
 def continued(old: Sequence[Section], new: Sequence[Section]) -> dict[Place, Place]:
-    """For each block of *new* that continues one of *old*: which. Each is continued once at most."""
+    """Map the location of each block in *new* to its match in *old*, if any. Matches are one-to-one."""
     before, after = dict(_blocks(old)), dict(_blocks(new))
-    found: dict[Place, Place] = {}
+    matches: dict[Place, Place] = {}
     for same_section in (True, False):
-        _match_equal(before, after, found, same_section=same_section)
+        _match_equal(before, after, matches, same_section=same_section)
     scored = sorted(
-        (-score, there, here)
-        for here, block in after.items()
-        for there, other in before.items()
-        if (score := _likeness(other, block, same_section=there[0] == here[0]))
+        (-score, old_place, new_place)
+        for new_place, block in after.items()
+        for old_place, other in before.items()
+        if (score := _likeness(other, block, same_section=old_place[0] == new_place[0]))
     )
-    for _, there, here in scored:
-        if there in before and here in after:
-            found[here] = there
-            del before[there], after[here]
-    return found
+    for _, old_place, new_place in scored:
+        if old_place in before and new_place in after:
+            matches[new_place] = old_place
+            del before[old_place], after[new_place]
+    return matches
 
 
 def _blocks(sections: Sequence[Section]) -> Iterator[tuple[Place, Block]]:
@@ -50,21 +50,21 @@ def _blocks(sections: Sequence[Section]) -> Iterator[tuple[Place, Block]]:
 
 
 def _match_equal(
-    before: dict[Place, Block], after: dict[Place, Block], found: dict[Place, Place], *, same_section: bool
+    before: dict[Place, Block], after: dict[Place, Block], matches: dict[Place, Place], *, same_section: bool
 ) -> None:
-    """Take out blocks of the same words, in their order."""
-    waiting: dict[tuple[str, str], list[Place]] = defaultdict(list)
+    """Pair blocks with identical text, in order, and remove them from *before* and *after*."""
+    candidates: dict[tuple[str, str], list[Place]] = defaultdict(list)
     for place, block in before.items():
-        waiting[place[0] if same_section else "", block.text].append(place)
+        candidates[place[0] if same_section else "", block.text].append(place)
     for place, block in list(after.items()):
-        places = waiting[place[0] if same_section else "", block.text]
+        places = candidates[place[0] if same_section else "", block.text]
         if places:
-            found[place] = places.pop(0)
-            del before[found[place]], after[place]
+            matches[place] = places.pop(0)
+            del before[matches[place]], after[place]
 
 
 def _likeness(old: Block, new: Block, *, same_section: bool) -> float:
-    """How alike two blocks are, with a little more for the same section; 0 where too little."""
+    """Return the similarity of two blocks, with a bonus for the same section, or 0 below the threshold."""
     if old.kind is not new.kind:
         return 0.0
     least = ALIKE if same_section else ALIKE_ELSEWHERE
@@ -78,7 +78,7 @@ def _words(text: str) -> tuple[str, ...]:
 
 
 def followed(place: Place, texts: Sequence[Sequence[Section]]) -> Place | None:
-    """Where the passage at *place* of the first of *texts* stands in the last; None once it is gone."""
+    """Follow a passage from the first of *texts* to the last. Return its location, or None if deleted."""
     for old, new in pairwise(texts):
         if not place[1]:
             if place[0] and all(section.id != place[0] for section in new):
@@ -93,43 +93,43 @@ def followed(place: Place, texts: Sequence[Sequence[Section]]) -> Place | None:
 
 @lru_cache(maxsize=64)
 def _later(old: tuple[Section, ...], new: tuple[Section, ...]) -> Mapping[Place, Place]:
-    """Where each block of *old* goes on in *new*. Kept: every comment on a revision asks for the same."""
-    return {there: here for here, there in continued(old, new).items()}
+    """Map old block locations to new ones. Cached, as every comment on a revision needs the same map."""
+    return {old_place: new_place for new_place, old_place in continued(old, new).items()}
 
 
 def keep_ids(old: Document | None, new: Document, used: Collection[Place] = ()) -> Document:
-    """*new* with the ids of *old* for the blocks that continue one; others get ids that were never used.
+    """Return *new* with the ids of matching blocks in *old*, and never-used ids for all other blocks.
 
-    *used* are the places of all earlier revisions. The language that prevails decides; the others have the
-    same structure.
+    *used* holds the locations of all earlier revisions. Matching uses the prevailing language; the others
+    have the same structure.
     """
     if old is None or new.prevails not in old.sections:
         return new
-    kept = continued(old.sections[new.prevails], new.sections[new.prevails])
-    taken = {*used, *(place for place, _ in _blocks(old.sections[new.prevails]))}
-    names = [_named(section, kept, taken) for section in new.sections[new.prevails]]
+    matches = continued(old.sections[new.prevails], new.sections[new.prevails])
+    used_places = {*used, *(place for place, _ in _blocks(old.sections[new.prevails]))}
+    names = [_named(section, matches, used_places) for section in new.sections[new.prevails]]
     sections = {
-        language: tuple(_with_ids(section, ids) for section, ids in zip(some, names, strict=True))
-        for language, some in new.sections.items()
+        language: tuple(_with_ids(section, ids) for section, ids in zip(translated, names, strict=True))
+        for language, translated in new.sections.items()
     }
     return replace(new, sections=sections)
 
 
 def _with_ids(section: Section, ids: Sequence[str]) -> Section:
     blocks = zip(section.blocks, ids, strict=True)
-    return replace(section, blocks=tuple(replace(block, id=one) for block, one in blocks))
+    return replace(section, blocks=tuple(replace(block, id=block_id) for block, block_id in blocks))
 
 
-def _named(section: Section, kept: Mapping[Place, Place], taken: set[Place]) -> list[str]:
-    """The ids of a section's blocks."""
+def _named(section: Section, matches: Mapping[Place, Place], used_places: set[Place]) -> list[str]:
+    """Return an id for each block of *section*, adding newly assigned ones to *used_places*."""
     result = []
     for block in section.blocks:
-        there = kept.get((section.id, block.id))
-        if there is not None and there[0] == section.id:
-            name = there[1]
+        old_place = matches.get((section.id, block.id))
+        if old_place is not None and old_place[0] == section.id:
+            name = old_place[1]
         else:
             letter = "d" if block.kind is BlockKind.demand else "p"
-            name = next(f"{letter}{n}" for n in count(1) if (section.id, f"{letter}{n}") not in taken)
-            taken.add((section.id, name))
+            name = next(f"{letter}{n}" for n in count(1) if (section.id, f"{letter}{n}") not in used_places)
+            used_places.add((section.id, name))
         result.append(name)
     return result

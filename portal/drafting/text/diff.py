@@ -1,7 +1,7 @@
-"""What changed between two passages: by word in Latin text, by phrase in Japanese. Pure.
+"""Diff two passages, by word in Latin text and by phrase in Japanese.
 
-Reading the kept and added pieces gives the new text, reading the kept and removed ones the old; a
-test holds this for all texts.
+The unchanged and added pieces reproduce the new text, and the unchanged and removed pieces the old text; a
+test checks this for arbitrary texts.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from typing import Final
 from rapidfuzz.distance import Indel
 
 _MARKS: Final = "\u0300-\u036f\u3099\u309a\ufe00-\ufe0f\U000e0100-\U000e01ef"
-"""Accents, sound marks and variation selectors: they stay with the character before them."""
+"""Accents, voicing marks and variation selectors, which stay attached to the preceding character."""
 _LATIN: Final = rf"[0-9A-Za-zÀ-ɏ][0-9A-Za-zÀ-ɏ{_MARKS}]*"
-_WORD: Final = rf"{_LATIN}(?:['’.,-]{_LATIN})*"  # a word or number, with what is inside it
+_WORD: Final = rf"{_LATIN}(?:['’.,-]{_LATIN})*"  # A word or number, including inner punctuation.
 _TOKEN: Final = re.compile(rf"{_WORD}|\s+|.[{_MARKS}]*", re.DOTALL)
 _PHRASE: Final = re.compile(
     rf"{_WORD}"
@@ -30,26 +30,29 @@ _PHRASE: Final = re.compile(
     rf"|[ァ-ヺーヽヾ{_MARKS}]+"
     r"|[０-９．，]*[０-９]"
     r"|[Ａ-Ｚａ-ｚ]+"
-    r"|を"  # always a particle
-    r"|(?<![ぁ-ゖ])[がではのへもやにと]"  # behind another script nearly always one; harmless where it is not
+    r"|を"  # Always a particle.
+    r"|(?<![ぁ-ゖ])[がではのへもやにと]"  # Nearly always a particle after another script; harmless if not.
     rf"|(?:[ぁ-ゑんゔゕゖゝゞ][{_MARKS}]*)+"
     rf"|.[{_MARKS}]*",
     re.DOTALL,
 )
 _WIDE: Final = re.compile(r"[⺀-鿿豈-﫿\U00020000-\U0003ffff]")
 _LITTLE: Final = 3
-"""Letters, in this way of counting, of a word that says little by itself …"""
+"""Maximum weight (see `_weigh_words`) of a word that can count as a filler word."""
 _OFTEN: Final = 2
-"""… where it occurs so often."""
+"""Minimum number of occurrences for a short word to count as a filler word."""
 _ISLAND: Final = 9
-"""Letters that may be the same between two changes and are shown as changed with them; see `_weight`."""
+"""Maximum weight (see `_weigh_words`) of unchanged text that is merged into the changes around it."""
 
 _MOST_PAIRS: Final = 20_000
-"""Pairs of the same words up to which the readable comparison is made; with a million it takes a minute."""
+"""Maximum number of equal token pairs for `SequenceMatcher`, which takes a minute for a million.
+
+Larger inputs use a faster algorithm whose result is less readable.
+"""
 
 
 class Change(StrEnum):
-    """What happened to a piece or a line; only a line is `changed`, `moved` here or has `left` from here."""
+    """The diff status of a piece or line. `changed`, `moved` (to here) and `left` apply only to lines."""
 
     same = "same"
     removed = "removed"
@@ -61,7 +64,7 @@ class Change(StrEnum):
 
 @dataclass(frozen=True)
 class Piece:
-    """A run of text that is the same, removed or added."""
+    """A run of unchanged, removed or added text."""
 
     change: Change
     text: str
@@ -70,7 +73,7 @@ class Piece:
 
 @dataclass(frozen=True)
 class Step:
-    """Tokens *start* to *end* of the old text become *first* to *last* of the new, or stay as they are."""
+    """Old tokens ``start`` to ``end`` and the new tokens ``first`` to ``last`` that match or replace them."""
 
     same: bool
     start: int
@@ -80,17 +83,17 @@ class Step:
 
 
 def tokens(text: str) -> list[str]:
-    """*text* cut into words, runs of space and single characters; joined they give *text*."""
+    """Split *text* losslessly into words, runs of whitespace and single characters."""
     return _TOKEN.findall(text)
 
 
 def phrases(text: str) -> list[str]:
-    """*text* as `tokens`, but Japanese in runs of one script, with particles apart: 会員|の|著作物|を."""
+    """Split like `split_tokens`, but group Japanese by script and separate particles: 会員|の|著作物|を."""
     return _PHRASE.findall(text)
 
 
 def diff(old: str, new: str) -> tuple[Piece, ...]:
-    """The pieces that lead from *old* to *new*; neighbours of the same kind are joined."""
+    """Return the pieces that turn *old* into *new*. Adjacent pieces of the same kind are joined."""
     if old == new:
         return (Piece(Change.same, old),) if old else ()
     before, after = phrases(old), phrases(new)
@@ -107,72 +110,73 @@ def diff(old: str, new: str) -> tuple[Piece, ...]:
 
 
 def old_text(pieces: Sequence[Piece]) -> str:
-    """The text before: what was kept and what was removed."""
+    """Rebuild the old text from the unchanged and removed pieces."""
     return "".join(piece.text for piece in pieces if piece.change is not Change.added)
 
 
 def new_text(pieces: Sequence[Piece]) -> str:
-    """The text after: what was kept and what was added."""
+    """Rebuild the new text from the unchanged and added pieces."""
     return "".join(piece.text for piece in pieces if piece.change is not Change.removed)
 
 
 def steps(
     old: Sequence[Hashable], new: Sequence[Hashable], old_words: Sequence[str], new_words: Sequence[str]
 ) -> tuple[Step, ...]:
-    """From one run of tokens to the other, whose words are given beside them; no two changes are neighbours.
+    """Return the opcodes that turn *old* into *new*. No two changes are adjacent.
 
-    What is the same for a word or two between two changes is part of one change: three short islands in a
-    rewritten sentence are harder to read than the sentence struck through and written anew.
+    *old_words* and *new_words* give the text of each token. A word or two of unchanged text between two
+    changes (an island) is merged with them, because a sentence with several islands is harder to read than
+    one that is struck through and rewritten.
     """
-    often = {token for token, times in Counter(new).items() if times >= _OFTEN}
-    little = {
+    frequent = {token for token, times in Counter(new).items() if times >= _OFTEN}
+    filler = {
         token
         for token, word in zip(new, new_words, strict=True)
-        if token in often and _letters(word) <= _LITTLE
+        if token in frequent and _letters(word) <= _LITTLE
     }
-    found = list(_steps(old, new, little))
+    opcodes = list(_steps(old, new, filler))
     at = 1
-    while at < len(found) - 1:
-        before, island, after = found[at - 1 : at + 2]
+    while at < len(opcodes) - 1:
+        before, island, after = opcodes[at - 1 : at + 2]
         if not (island.same and _is_island(before, island, after, old_words, new_words)):
             at += 1
             continue
-        found[at - 1 : at + 2] = [Step(False, before.start, after.end, before.first, after.last)]
-        at = max(1, at - 2)  # the larger change may swallow the island before it
-    return tuple(found)
+        opcodes[at - 1 : at + 2] = [Step(False, before.start, after.end, before.first, after.last)]
+        at = max(1, at - 2)  # The merged change may absorb the previous island too.
+    return tuple(opcodes)
 
 
-def _steps(old: Sequence[Hashable], new: Sequence[Hashable], little: AbstractSet[Hashable]) -> Iterator[Step]:
-    """The plain comparison. What is the same at both ends is set aside first: most changes are small.
+def _steps(old: Sequence[Hashable], new: Sequence[Hashable], filler: AbstractSet[Hashable]) -> Iterator[Step]:
+    """Yield raw opcodes. The common prefix and suffix are skipped first, as most changes are small.
 
-    *little* words are found the same only beside others: spaces, "of" and の are everywhere.
+    *filler* tokens, such as spaces, "of" and の, match only next to other matches.
     """
     shorter = min(len(old), len(new))
     head = next((n for n in range(shorter) if old[n] != new[n]), shorter)
-    most = shorter - head
-    tail = next((n for n in range(most) if old[-1 - n] != new[-1 - n]), most)
+    remaining = shorter - head
+    tail = next((n for n in range(remaining) if old[-1 - n] != new[-1 - n]), remaining)
     if head:
         yield Step(True, 0, head, 0, head)
     middle = old[head : len(old) - tail], new[head : len(new) - tail]
     start, first = head, head
-    for old_at, new_at, size in _common(*middle, little):
-        there, here = head + old_at, head + new_at
-        if (there, here) != (start, first):
-            yield Step(False, start, there, first, here)
+    for old_at, new_at, size in _common(*middle, filler):
+        old_index, new_index = head + old_at, head + new_at
+        if (old_index, new_index) != (start, first):
+            yield Step(False, start, old_index, first, new_index)
         if size:
-            yield Step(True, there, there + size, here, here + size)
-        start, first = there + size, here + size
+            yield Step(True, old_index, old_index + size, new_index, new_index + size)
+        start, first = old_index + size, new_index + size
     if tail:
         yield Step(True, len(old) - tail, len(old), len(new) - tail, len(new))
 
 
 def _common(
-    old: Sequence[Hashable], new: Sequence[Hashable], little: AbstractSet[Hashable]
+    old: Sequence[Hashable], new: Sequence[Hashable], filler: AbstractSet[Hashable]
 ) -> Iterator[tuple[int, int, int]]:
-    """What is the same: place in *old*, place in *new*, length; at last the ends of both with length 0."""
+    """Yield matching blocks as (old index, new index, length), ending with a zero-length sentinel."""
     times = Counter(old)
-    if sum(times[token] for token in new if token not in little) <= _MOST_PAIRS:
-        yield from SequenceMatcher(little.__contains__, old, new, autojunk=False).get_matching_blocks()
+    if sum(times[token] for token in new if token not in filler) <= _MOST_PAIRS:
+        yield from SequenceMatcher(filler.__contains__, old, new, autojunk=False).get_matching_blocks()
         return
     for step in Indel.opcodes(old, new):
         if step.tag == "equal":
@@ -183,20 +187,20 @@ def _common(
 def _is_island(
     before: Step, island: Step, after: Step, old_words: Sequence[str], new_words: Sequence[str]
 ) -> bool:
-    """Whether so little stays the same between two changes that they read better as one."""
+    """Return True if the unchanged text between two changes is short enough to merge them."""
     removes = before.end > before.start or after.end > after.start
     adds = before.last > before.first or after.last > after.first
     if not (removes and adds):
         return False
     size = _weight(old_words[island.start : island.end])
     return size <= _ISLAND and size <= min(
-        max(_weight(old_words[one.start : one.end]), _weight(new_words[one.first : one.last]))
-        for one in (before, after)
+        max(_weight(old_words[change.start : change.end]), _weight(new_words[change.first : change.last]))
+        for change in (before, after)
     )
 
 
 def _weight(words: Sequence[str]) -> int:
-    """Letters and digits; one of Japanese counts for three."""
+    """Count letters and digits, with a Japanese character counting as three."""
     return sum(map(_letters, words))
 
 

@@ -1,8 +1,8 @@
-"""The letter's text: numbered sections in several languages, one structure, one digest. Pure.
+"""The multilingual document model of a letter: sections, blocks, digest and validation.
 
-A `Document` holds plain text only. Its canonical form is the very JSON that the record of an issued
-letter carries (``languages``, ``prevails``, ``subject``, ``sections``), so that a stranger can compute
-the digest of the approved revision from the record and compare.
+A `Document` holds plain text only, with the same structure in every language. Its canonical form is exactly
+the JSON in the record of an issued letter (``languages``, ``prevails``, ``subject``, ``sections``), so anyone
+can recompute the approved revision's digest from the record.
 """
 
 from __future__ import annotations
@@ -23,23 +23,23 @@ from portal.drafting.text.markup import check_marks
 
 MAX_SECTIONS: Final = 40
 MAX_BLOCKS: Final = 60
-"""Paragraphs and demands in one section."""
+"""Maximum number of paragraphs and demands in a section."""
 MAX_TEXT: Final = 5_000
-"""Characters in one paragraph or demand."""
+"""Maximum length of a paragraph or demand, in characters."""
 MAX_LINE: Final = 200
-"""Characters in the subject or a heading."""
+"""Maximum length of the subject or a heading, in characters."""
 MAX_TOTAL: Final = 120_000
-"""Characters in one language."""
+"""Maximum length of the letter in one language, in characters."""
 MAX_DEMANDS: Final = 20
 
 IDENTIFIER: Final = re.compile(r"[a-z][a-z0-9-]{0,39}")
 LANGUAGE: Final = re.compile(r"[a-z]{2,3}(-[A-Za-z0-9]{2,8}){0,3}")
 DEADLINE_MARK: Final = re.compile(r"\s*\[(?:by|期限)\s*(\d{4}-\d{2}-\d{2})\]\s*$")
-"""How the editing format writes a demand's deadline; may not be the end of a text itself."""
+"""A demand's deadline in the editing format. The text of a passage must not end with this pattern."""
 
 
 class BlockKind(StrEnum):
-    """What a block of a section is."""
+    """The type of a block: paragraph or demand."""
 
     paragraph = "paragraph"
     demand = "demand"
@@ -47,7 +47,7 @@ class BlockKind(StrEnum):
 
 @dataclass(frozen=True)
 class Block:
-    """A paragraph or a demand; ``id`` is unique in its section, number and deadline are a demand's only."""
+    """A paragraph or demand. ``id`` is unique in its section; only demands have a number and deadline."""
 
     id: str
     kind: BlockKind
@@ -69,7 +69,7 @@ class Block:
 
 @dataclass(frozen=True)
 class Section:
-    """A headed part of the letter; ``id`` is the same in every language and over all revisions."""
+    """A heading and its blocks. ``id`` is the same in every language and revision."""
 
     id: str
     heading: str
@@ -81,7 +81,7 @@ class Section:
 
 @dataclass(frozen=True)
 class Document:
-    """The whole text in all its languages (BCP 47 tags); ``prevails`` decides where they differ."""
+    """A letter's text in all its languages (BCP 47 tags). ``prevails`` is the authoritative language."""
 
     languages: tuple[str, ...]
     prevails: str
@@ -89,7 +89,7 @@ class Document:
     sections: Mapping[str, tuple[Section, ...]]
 
     def as_json(self) -> dict[str, Any]:
-        """The canonical form: these four fields stand in the record under the same names."""
+        """Return the canonical form. The letter's record has the same four fields."""
         return {
             "languages": list(self.languages),
             "prevails": self.prevails,
@@ -102,11 +102,11 @@ class Document:
 
     @property
     def digest(self) -> str:
-        """The digest over all languages: of the canonical form (RFC 8785)."""
+        """The digest of the canonical form (RFC 8785), covering all languages."""
         return digest_of(self.as_json())
 
     def demands(self, language: str) -> tuple[Block, ...]:
-        """The demands in one language, in order."""
+        """Return the demands in one language, in order."""
         return tuple(
             block
             for section in self.sections[language]
@@ -116,9 +116,9 @@ class Document:
 
 
 def from_json(value: Mapping[str, Any]) -> Document:
-    """The document of a canonical form (also of a record, which has more fields).
+    """Build a document from its canonical form, or from a record, whose other fields are ignored.
 
-    Raises `ValidationError` where the value has another shape.
+    Raises `ValidationError` if the value does not match the schema.
     """
     try:
         return Document(
@@ -149,15 +149,15 @@ def _block(value: Mapping[str, Any]) -> Block:
     )
 
 
-# --- validation -----------------------------------------------------------------------------------
+# --- Validation ---
 
 
 def unprintable(text: str) -> str | None:
-    """The first character that may not stand in a letter, as ``U+202E``; None if there is none.
+    """Return the first character that is not allowed in a letter, as ``U+202E``, or None.
 
-    Refused are controls (NUL, line breaks), format characters (which turn the order of what is read
-    or are invisible: two texts that look the same must be the same), surrogates, private use and
-    unassigned code points. Variation selectors (category Mn) stay: names need them.
+    Control characters (NUL, line breaks), surrogates, and private-use and unassigned code points are
+    rejected. So are format characters, which are invisible or change the text direction: two texts that look
+    the same must be the same. Variation selectors (category Mn) are allowed because names need them.
     """
     for character in text:
         if unicodedata.category(character) in {"Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"}:
@@ -166,16 +166,16 @@ def unprintable(text: str) -> str | None:
 
 
 def check_text(text: str, max_characters: int) -> LazyMessage | None:
-    """What is wrong with one text of a letter, or None."""
+    """Return an error message if *text* is not valid in a letter, otherwise None."""
     if not text.strip():
         return msg("It is empty.")
     if len(text) > max_characters:
         return msg(
             "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=max_characters
         )
-    found = unprintable(text)
-    if found is not None:
-        return msg("It has an invisible or control character (%(code)s); remove it.", code=found)
+    code_point = unprintable(text)
+    if code_point is not None:
+        return msg("It has an invisible or control character (%(code)s); remove it.", code=code_point)
     if text != text.strip():
         return msg("It begins or ends with a space.")
     if re.search(r"\{[^{}]*\}", text):
@@ -184,9 +184,10 @@ def check_text(text: str, max_characters: int) -> LazyMessage | None:
 
 
 def check_letters(text: str) -> LazyMessage | None:
-    """What keeps a text without control characters off the paper, or None.
+    """Return an error message if the PDF fonts lack a character of *text*, otherwise None.
 
-    Said here and not when the letter is issued: then its number is taken, and the text signed.
+    *text* must not contain control characters. This is checked early because, by the time a letter is issued,
+    its text is signed and its reference number assigned.
     """
     if all(_is_common(char) for char in text):
         return None
@@ -201,7 +202,7 @@ def check_letters(text: str) -> LazyMessage | None:
 
 @lru_cache(maxsize=8_192)
 def _is_common(char: str) -> bool:
-    """Whether it is in the usual Western or Japanese set, of which the letter's typefaces lack only ≒."""
+    """Return True for characters in cp1252 or cp932, except ≒, the only one that the fonts lack."""
     for encoding in ("cp1252", "cp932"):
         try:
             char.encode(encoding)
@@ -212,7 +213,7 @@ def _is_common(char: str) -> bool:
 
 
 def problems(document: Document) -> tuple[FieldError, ...]:
-    """Everything that keeps *document* from being published, with its place (``ja/demands/d1``)."""
+    """Return all errors that prevent publication, each with its location (``ja/demands/d1``)."""
     if not document.languages or len(set(document.languages)) != len(document.languages):
         return (FieldError("languages", msg("Name each language of the letter once.")),)
     if any(not LANGUAGE.fullmatch(language) for language in document.languages):
@@ -224,19 +225,19 @@ def problems(document: Document) -> tuple[FieldError, ...]:
         for language in document.languages
     ):
         return (FieldError("languages", msg("The text is missing in one of the languages.")),)
-    found: list[FieldError] = []
+    errors: list[FieldError] = []
     for language in document.languages:
-        found += _text_problems(document, language)
-        found += _structure_problems(document.sections[language], language)
-    found += _difference_problems(document)
-    return tuple(found)
+        errors += _text_problems(document, language)
+        errors += _structure_problems(document.sections[language], language)
+    errors += _difference_problems(document)
+    return tuple(errors)
 
 
 def check(document: Document) -> Document:
-    """*document* itself; raises `ValidationError` with all its `problems`."""
-    found = problems(document)
-    if found:
-        raise ValidationError(found)
+    """Return *document*, or raise `ValidationError` with all errors from `find_document_errors`."""
+    errors = problems(document)
+    if errors:
+        raise ValidationError(errors)
     return document
 
 
@@ -246,13 +247,15 @@ def _text_problems(document: Document, language: str) -> Iterator[FieldError]:
     for section in document.sections[language]:
         texts.append((f"{language}/{section.id}", section.heading, MAX_LINE))
         texts += [(f"{language}/{section.id}/{block.id}", block.text, MAX_TEXT) for block in section.blocks]
-    for where, text, most in texts:
+    for where, text, max_length in texts:
         total += len(text)
-        sentence = (
-            check_text(text, most) or (check_marks(text) if most == MAX_TEXT else None) or check_letters(text)
+        message = (
+            check_text(text, max_length)
+            or (check_marks(text) if max_length == MAX_TEXT else None)
+            or check_letters(text)
         )
-        if sentence is not None:
-            yield FieldError(where, sentence)
+        if message is not None:
+            yield FieldError(where, message)
         elif DEADLINE_MARK.search(text):
             yield FieldError(where, msg("A deadline in brackets belongs to a demand, not into its text."))
     if total > MAX_TOTAL:
@@ -278,7 +281,7 @@ def _structure_problems(sections: Sequence[Section], language: str) -> Iterator[
                 where, msg("A section has at least one paragraph and at most %(most)s.", most=MAX_BLOCKS)
             )
         blocks = [block.id for block in section.blocks]
-        if len(set(blocks)) != len(blocks) or not all(IDENTIFIER.fullmatch(one) for one in blocks):
+        if len(set(blocks)) != len(blocks) or not all(IDENTIFIER.fullmatch(block_id) for block_id in blocks):
             yield FieldError(
                 where, msg("Two paragraphs of the section have the same id, or one has a bad one.")
             )
@@ -286,7 +289,7 @@ def _structure_problems(sections: Sequence[Section], language: str) -> Iterator[
 
 
 def _number_problems(sections: Sequence[Section], language: str) -> Iterator[FieldError]:
-    """Where the demands of the letter are not numbered 1, 2, 3 … through all sections."""
+    """Yield errors unless the demands are numbered 1, 2, 3 … across all sections."""
     expected = 1
     for section in sections:
         for block in section.blocks:
@@ -305,7 +308,7 @@ def _number_problems(sections: Sequence[Section], language: str) -> Iterator[Fie
 
 
 def _difference_problems(document: Document) -> Iterator[FieldError]:
-    """Where a language has another structure than the first: sections, blocks, numbers, deadlines."""
+    """Yield errors where a language's sections, blocks, numbers or deadlines differ from the first's."""
     first, *others = document.languages
     model = document.sections[first]
     for language in others:

@@ -1,6 +1,6 @@
-"""Changes to a letter's text, each for itself: what a proposal asks for, and what accepting it does. Pure.
+"""Represent, apply and rebase the individual changes that proposals make to a letter's text.
 
-A change is about one language of one text: characters that become others, a block that comes, goes or moves.
+A change affects one language. It replaces a range of characters, or inserts, removes or moves a block.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from portal.drafting.text.plain_text import ParsedText
 
 
 class ChangeKind(StrEnum):
-    """What a change does."""
+    """The type of a change."""
 
     reword = "reword"
     insert = "insert"
@@ -27,11 +27,12 @@ class ChangeKind(StrEnum):
 
 @dataclass(frozen=True)
 class Change:
-    """One change of a text.
+    """One change to a text.
 
-    ``place`` is the passage it is about; of an insertion the one it comes behind (``("facts", "")``: first in
-    the section). ``start`` and ``end`` are characters of the passage's source that ``text`` takes the place
-    of; of an insertion ``text`` is the new block's, a demand with ``demand``. A move goes ``behind`` a place.
+    ``place`` is the affected passage or, for an insertion, the passage that the new block follows
+    (``("facts", "")`` inserts at the start of the section). A rewording replaces characters ``start`` to
+    ``end`` of the passage's source with ``text``. An insertion adds a block containing ``text``, as a demand
+    if ``demand`` is true. A move puts the block after ``behind``.
     """
 
     kind: ChangeKind
@@ -43,12 +44,12 @@ class Change:
     behind: Place | None = None
 
 
-class Clash(ValueError):  # noqa: N818 - the outcome, not a fault
-    """Two changes of the same characters, or one of a passage that is not there."""
+class Clash(ValueError):  # noqa: N818 - an expected outcome, not a fault
+    """Two changes overlap, or a change refers to a passage that does not exist."""
 
 
 def reworded(place: Place, old: str, new: str) -> Change:
-    """The change that makes *old*, the source at *place*, into *new*; it is as short as it can be."""
+    """Return the shortest single replacement that turns *old*, the source at *place*, into *new*."""
     shorter = min(len(old), len(new))
     start = next((n for n in range(shorter) if old[n] != new[n]), shorter)
     most = shorter - start
@@ -57,7 +58,7 @@ def reworded(place: Place, old: str, new: str) -> Change:
 
 
 def source_at(text: ParsedText, place: Place) -> str | None:
-    """The source of the passage at *place*: a block, a heading, the subject; None where there is none."""
+    """Return the source of the block, heading or subject at *place*, or None if it does not exist."""
     section_id, block_id = place
     if not section_id:
         return text.subject
@@ -70,38 +71,41 @@ def source_at(text: ParsedText, place: Place) -> str | None:
 
 
 def applied(text: ParsedText, changes: Sequence[Change]) -> ParsedText:
-    """*text* after all *changes*, which all speak of *text* as it is given. Demands are numbered anew.
+    """Apply *changes* to *text* and renumber the demands.
 
-    Raises `Clash`.
+    All locations and offsets refer to the original *text*. Raises `EditConflict`.
     """
     places = {(section.id, block.id): block for section in text.sections for block in section.blocks}
-    words: dict[Place, list[Change]] = defaultdict(list)
-    going: set[Place] = set()
+    changes_by_place: dict[Place, list[Change]] = defaultdict(list)
+    outgoing: set[Place] = set()
     for change in changes:
         if source_at(text, change.place) is None:
             raise Clash(change.place)
         if change.kind is ChangeKind.reword:
-            words[change.place].append(change)
+            changes_by_place[change.place].append(change)
         elif change.kind is not ChangeKind.insert:
-            if change.place in going or change.place not in places:
+            if change.place in outgoing or change.place not in places:
                 raise Clash(change.place)
-            going.add(change.place)
-    texts = {place: _replaced(source_at(text, place) or "", some) for place, some in words.items()}
-    coming: dict[Place, list[Block]] = defaultdict(list)
+            outgoing.add(change.place)
+    texts = {
+        place: _replaced(source_at(text, place) or "", rewordings)
+        for place, rewordings in changes_by_place.items()
+    }
+    incoming: dict[Place, list[Block]] = defaultdict(list)
     for change in changes:
         if change.kind is ChangeKind.insert:
             kind = BlockKind.demand if change.demand else BlockKind.paragraph
-            coming[change.place].append(Block("", kind, change.text))
+            incoming[change.place].append(Block("", kind, change.text))
         elif change.kind is ChangeKind.move:
             if change.behind is None or source_at(text, change.behind) is None:
                 raise Clash(change.place)
             block = places[change.place]
-            coming[change.behind].append(replace(block, id="", text=texts.get(change.place, block.text)))
+            incoming[change.behind].append(replace(block, id="", text=texts.get(change.place, block.text)))
     sections = [
         replace(
             section,
             heading=texts.get((section.id, ""), section.heading),
-            blocks=tuple(_blocks(section, texts, coming, going)),
+            blocks=tuple(_blocks(section, texts, incoming, outgoing)),
         )
         for section in text.sections
     ]
@@ -109,9 +113,9 @@ def applied(text: ParsedText, changes: Sequence[Change]) -> ParsedText:
 
 
 def _replaced(source: str, changes: Sequence[Change]) -> str:
-    """The source with every range replaced; insertions at one place keep their order."""
+    """Replace each range in *source*. Insertions at the same offset keep their order."""
     result, end = "", 0
-    for change in sorted(changes, key=lambda one: (one.start, one.end)):
+    for change in sorted(changes, key=lambda edit: (edit.start, edit.end)):
         if change.start < end or not change.start <= change.end <= len(source):
             raise Clash(change.place)
         result += source[end : change.start] + change.text
@@ -120,47 +124,52 @@ def _replaced(source: str, changes: Sequence[Change]) -> str:
 
 
 def _blocks(
-    section: Section, texts: Mapping[Place, str], coming: Mapping[Place, Sequence[Block]], going: set[Place]
+    section: Section,
+    texts: Mapping[Place, str],
+    incoming: Mapping[Place, Sequence[Block]],
+    outgoing: set[Place],
 ) -> Iterator[Block]:
-    yield from coming.get((section.id, ""), ())
+    yield from incoming.get((section.id, ""), ())
     for block in section.blocks:
         place = (section.id, block.id)
-        if place not in going:
+        if place not in outgoing:
             yield replace(block, text=texts.get(place, block.text))
-        yield from coming.get(place, ())
+        yield from incoming.get(place, ())
 
 
 def _numbered(sections: Sequence[Section]) -> tuple[Section, ...]:
-    """Demands numbered through, and an id for each block that has none."""
+    """Renumber the demands and assign an id to each block that has none."""
     number, result = 0, []
     for section in sections:
-        taken = {block.id for block in section.blocks}
+        used_ids = {block.id for block in section.blocks}
         blocks = []
-        for given in section.blocks:
-            block = given
+        for original in section.blocks:
+            block = original
             if block.kind is BlockKind.demand:
                 number += 1
                 block = replace(block, number=number)
             if not block.id:
                 letter = "d" if block.kind is BlockKind.demand else "p"
-                fresh = next(f"{letter}{n}" for n in range(1, 10_000) if f"{letter}{n}" not in taken)
-                taken.add(fresh)
-                block = replace(block, id=fresh)
+                fresh_id = next(f"{letter}{n}" for n in range(1, 10_000) if f"{letter}{n}" not in used_ids)
+                used_ids.add(fresh_id)
+                block = replace(block, id=fresh_id)
             blocks.append(block)
         result.append(replace(section, blocks=tuple(blocks)))
     return tuple(result)
 
 
 def carried(change: Change, published: ParsedText, working: ParsedText) -> Change | None:
-    """*change*, which speaks of *published*, as it is to be made in *working*, which was edited since.
+    """Translate *change* from the *published* text to the *working* copy, which was edited since.
 
-    None where the words it is about, or the block, are not there any more: then a person has to look.
+    Return None if the affected words or block no longer exist; a user must then resolve the conflict.
     """
-    here = {there: here for here, there in continued(published.sections, working.sections).items()}
+    rebased = {
+        old_place: rebased for rebased, old_place in continued(published.sections, working.sections).items()
+    }
 
     def now(place: Place) -> Place | None:
         if place[1]:
-            return here.get(place)
+            return rebased.get(place)
         return place if source_at(working, place) is not None else None
 
     place = now(change.place)
@@ -177,7 +186,7 @@ def carried(change: Change, published: ParsedText, working: ParsedText) -> Chang
 
 
 def range_after(old: str, new: str, start: int, end: int) -> tuple[int, int] | None:
-    """Where characters *start* to *end* of *old* stand in *new*; None where they were changed themselves."""
+    """Map the range *start* to *end* of *old* to *new*. Return None if the range itself was changed."""
     before = after = 0
     for piece in redline.diff(old, new):
         if piece.change is redline.Change.same:

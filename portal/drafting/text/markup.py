@@ -1,8 +1,8 @@
-"""The little that a paragraph of a letter can hold besides words: emphasis and footnotes. Pure.
+"""Inline markup in a letter's paragraphs: emphasis and footnotes.
 
-``*emphasised*`` and ``words^[a footnote]``; neither stands inside the other. A backslash before ``*``,
-``^``, ``[``, ``]`` or itself makes it a plain character. Headings and the subject have no such marks. To
-`spans` whatever else looks like a mark is plain; `check_marks` refuses what may have been meant otherwise.
+The syntax is ``*emphasised*`` and ``words^[a footnote]``, without nesting. A backslash escapes ``*``, ``^``,
+``[``, ``]`` and itself. Headings and the subject have no markup. `parse_spans` treats anything else as plain
+text; `check_marks` rejects text that looks like unsupported markup.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 
-# A text is read in one way only, and once (`++`): of two readings a hostile one would have all to be tried.
+# The patterns are unambiguous and possessive (`++`) to prevent catastrophic backtracking (ReDoS).
 _PLAIN: Final = r"(?:\\[\\*^\[\]]|[^\\*^\[\]]|\\(?![\\*^\[\]])|\^(?!\[))"
 _MARK: Final = re.compile(
     rf"(?P<escaped>\\[\\*^\[\]])"
@@ -26,7 +26,7 @@ _SPECIAL: Final = re.compile(r"[\\*]|\^(?=\[)|(?<=\^)\[")
 
 
 class SpanKind(StrEnum):
-    """What a piece of a paragraph is."""
+    """The type of a span."""
 
     words = "words"
     emphasis = "emphasis"
@@ -35,15 +35,15 @@ class SpanKind(StrEnum):
 
 @dataclass(frozen=True)
 class Span:
-    """A piece of a paragraph; a note's ``text`` is what stands in the footnote."""
+    """A run of plain or emphasised text, or a footnote with its content in ``text``."""
 
     kind: SpanKind
     text: str
 
 
 def spans(source: str) -> tuple[Span, ...]:
-    """The pieces of a paragraph's source, in order; neighbouring words are one piece."""
-    found: list[Span] = []
+    """Parse a paragraph's source into spans. Adjacent plain text forms a single span."""
+    parsed: list[Span] = []
     words, end = "", 0
     for mark in _MARK.finditer(source):
         words += source[end : mark.start()]
@@ -52,35 +52,35 @@ def spans(source: str) -> tuple[Span, ...]:
             words += mark["escaped"][1]
             continue
         if words:
-            found.append(Span(SpanKind.words, words))
+            parsed.append(Span(SpanKind.words, words))
             words = ""
         kind = SpanKind.note if mark["note"] is not None else SpanKind.emphasis
-        found.append(Span(kind, _ESCAPED.sub(r"\1", mark[kind.value])))
+        parsed.append(Span(kind, _ESCAPED.sub(r"\1", mark[kind.value])))
     words += source[end:]
     if words:
-        found.append(Span(SpanKind.words, words))
-    return tuple(found)
+        parsed.append(Span(SpanKind.words, words))
+    return tuple(parsed)
 
 
 def plain(source: str) -> str:
-    """The paragraph's words without marks and footnotes: for titles, mails, what is searched."""
+    """Return a paragraph without markup or footnotes, for titles, email and search."""
     return "".join(span.text for span in spans(source) if span.kind is not SpanKind.note)
 
 
 def escaped(words: str) -> str:
-    """The source whose only piece is *words*: for text that comes from elsewhere."""
+    """Escape external text so that it is parsed as a single plain span."""
     return _SPECIAL.sub(r"\\\g<0>", words)
 
 
 def written(pieces: tuple[Span, ...]) -> str:
-    """The source of *pieces*; `spans` gives them back."""
+    """Serialize spans to source; the inverse of `parse_spans`."""
     return "".join(
-        escaped(one.text)
-        if one.kind is SpanKind.words
-        else f"^[{_inside(one.text)}]"
-        if one.kind is SpanKind.note
-        else f"*{_inside(one.text)}*"
-        for one in pieces
+        escaped(span.text)
+        if span.kind is SpanKind.words
+        else f"^[{_inside(span.text)}]"
+        if span.kind is SpanKind.note
+        else f"*{_inside(span.text)}*"
+        for span in pieces
     )
 
 
@@ -104,7 +104,7 @@ _OPEN: Final = re.compile(r"(?<!\S)\*(?=\S)|(?<=\S)\*(?!\S)|\^\[")
 
 
 def check_marks(source: str) -> LazyMessage | None:
-    """What looks like a mark that a paragraph cannot hold, or is not closed; None if nothing does."""
+    """Return an error message for unsupported or unclosed markup, otherwise None."""
     for pattern, sentence in _OTHER_MARKS:
         if pattern.search(source):
             return sentence

@@ -1,8 +1,7 @@
-"""Two people have edited the same text: what each changed, put together where it does not touch. Pure.
+"""Three-way merge of concurrent edits to a working copy.
 
-The editing text of one language is compared passage by passage (headings, paragraphs, demands) with the
-version from which both began. Nothing that either wrote is left out: where both changed the same passage,
-both versions stand in the result, one behind the other.
+Both versions of one language are compared with their common base, passage by passage. Nothing that either
+editor wrote is lost: if both changed the same passage, the result contains both versions.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ _NUMBER: Final = re.compile(r"\A\d{1,3}[.．]\s*")
 
 @dataclass(frozen=True)
 class Merged:
-    """An editing text, and the passages that both changed as (theirs, yours): a person has to choose."""
+    """The merged source and its conflicts. ``touching`` holds (theirs, yours) pairs for a user to resolve."""
 
     text: str
     touching: tuple[tuple[str, str], ...] = ()
@@ -30,7 +29,7 @@ class Merged:
 
 @dataclass(frozen=True)
 class _Edit:
-    """Passages *start* to *end* of the old text become *new* ones; ``who`` 0: theirs, 1: yours."""
+    """A replacement of base passages ``start`` to ``end``. ``who`` is 0 for theirs and 1 for yours."""
 
     start: int
     end: int
@@ -39,7 +38,7 @@ class _Edit:
 
 
 def merged(base: str, theirs: str, yours: str) -> Merged:
-    """Both changes of *base* in one text, theirs first where they meet; demands are numbered anew."""
+    """Merge two edits of *base* and renumber the demands. In a conflict, *theirs* comes first."""
     if theirs in {base, yours}:
         return Merged(yours)
     if yours == base:
@@ -47,51 +46,53 @@ def merged(base: str, theirs: str, yours: str) -> Merged:
     old = _passages(base)
     edits = sorted(
         [*_edits(old, _passages(theirs), 0), *_edits(old, _passages(yours), 1)],
-        key=lambda one: (one.start, one.end, one.who),
+        key=lambda edit: (edit.start, edit.end, edit.who),
     )
     result: list[str] = []
-    touching: list[tuple[str, str]] = []
+    conflicts: list[tuple[str, str]] = []
     at = 0
     for group in _groups(edits):
-        start, end = group[0].start, max(one.end for one in group)
+        start, end = group[0].start, max(edit.end for edit in group)
         result += old[at:start]
         at = end
         first, second = (_made(old, group, who, start, end) for who in (0, 1))
-        if len({one.who for one in group}) == 1:
+        if len({edit.who for edit in group}) == 1:
             result += _made(old, group, group[0].who, start, end)
         elif first == second:
             result += first
         else:
             result += first + second
             if end > start:
-                touching.append(("\n\n".join(first), "\n\n".join(second)))
-    return Merged(_written([*result, *old[at:]]), tuple(touching))
+                conflicts.append(("\n\n".join(first), "\n\n".join(second)))
+    return Merged(_written([*result, *old[at:]]), tuple(conflicts))
 
 
 def changed(old: str, new: str) -> tuple[Line, ...]:
-    """The passages of an editing text that are others in *new*, each with what was changed in it."""
+    """Return a redline row for each edit between two sources in the editing format."""
     before = _passages(old)
     return tuple(
-        Line("", "paragraph", Change.changed, diff(" ".join(before[one.start : one.end]), " ".join(one.new)))
-        for one in _edits(before, _passages(new), 0)
+        Line(
+            "", "paragraph", Change.changed, diff(" ".join(before[edit.start : edit.end]), " ".join(edit.new))
+        )
+        for edit in _edits(before, _passages(new), 0)
     )
 
 
 def _passages(text: str) -> list[str]:
-    """With the same number before every demand: one that comes or goes changes those of all behind it."""
-    return [_NUMBER.sub("1. ", one) for one in passages(text)]
+    """Split into passages, numbering every demand 1 so that renumbering does not count as a change."""
+    return [_NUMBER.sub("1. ", passage) for passage in passages(text)]
 
 
-def _written(found: Sequence[str]) -> str:
+def _written(parts: Sequence[str]) -> str:
     number, result = 0, []
-    for one in found:
-        number += _NUMBER.match(one) is not None
-        result.append(_NUMBER.sub(f"{number}. ", one))
+    for passage in parts:
+        number += _NUMBER.match(passage) is not None
+        result.append(_NUMBER.sub(f"{number}. ", passage))
     return "\n\n".join(result) + "\n"
 
 
 def _edits(old: Sequence[str], new: Sequence[str], who: int) -> Iterator[_Edit]:
-    """What was changed; passages that became as many others are changes each for itself."""
+    """Yield the edits from *old* to *new*. Replacing n passages with n others gives n separate edits."""
     for tag, start, end, first, last in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
         if tag == "equal":
             continue
@@ -103,7 +104,7 @@ def _edits(old: Sequence[str], new: Sequence[str], who: int) -> Iterator[_Edit]:
 
 
 def _groups(edits: Sequence[_Edit]) -> Iterator[list[_Edit]]:
-    """Edits that touch are in one group: of the same passages, or insertions at the same place."""
+    """Group edits that overlap or that insert at the same position."""
     group: list[_Edit] = []
     end = -1
     for edit in edits:
@@ -120,7 +121,7 @@ def _groups(edits: Sequence[_Edit]) -> Iterator[list[_Edit]]:
 
 
 def _made(old: Sequence[str], group: Sequence[_Edit], who: int, start: int, end: int) -> list[str]:
-    """Passages *start* to *end* as one of the two has them."""
+    """Return passages *start* to *end* with only the edits of *who* applied."""
     result: list[str] = []
     for edit in group:
         if edit.who == who:

@@ -1,4 +1,4 @@
-"""The plain text in which staff edit a letter, one language at a time. Pure.
+"""Parse and write the plain-text format in which staff edit one language of a letter.
 
 ::
 
@@ -14,9 +14,9 @@
     1. Do this. [by 2026-12-18]
     2. And that.
 
-A paragraph may carry its own id at its end (``{#p4}``); without one it is ``p`` and its place among the
-section's paragraphs, a demand ``d`` and its number. A paragraph that begins like a heading or a demand
-is written with a backslash before it.
+A block may end with an explicit id (``{#p4}``). By default, a paragraph's id is ``p`` plus its position among
+the section's paragraphs, and a demand's is ``d`` plus its number. A paragraph that starts like a heading or
+demand is escaped with a backslash.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.document import DEADLINE_MARK, Block, BlockKind, Document, Section
 
 MAX_SOURCE: Final = 200_000
-"""Characters of one language's editing text."""
+"""Maximum length of the source in one language, in characters."""
 
 _ID: Final = re.compile(r"(?<!\s)\s*\{#([^{}\s]*)\}\s*$")
 _DEMAND: Final = re.compile(r"(\d{1,3})[.．]\s*(.*)", re.DOTALL)
@@ -42,7 +42,7 @@ _WIDE: Final = re.compile(r"[⺀-鿿豈-﫿＀-￯　-〿\U00020000-\U0003ffff]"
 
 @dataclass(frozen=True)
 class ParsedText:
-    """One language's text as parsed."""
+    """The subject and sections of one language."""
 
     subject: str
     sections: tuple[Section, ...]
@@ -55,10 +55,10 @@ class _Chunk:
 
 
 def parse(source: str) -> ParsedText:
-    """The subject and sections of one language's editing text.
+    """Parse one language's source into its subject and sections.
 
-    Raises `ValidationError`; each problem's ``where`` is ``line 12``. Limits, characters and the agreement of
-    the languages are checked by `portal.drafting.text.document.problems`.
+    Raises `ValidationError` with locations such as ``line 12``. Limits, allowed characters and consistency
+    between languages are checked by `portal.drafting.text.document.find_document_errors`.
     """
     if len(source) > MAX_SOURCE:
         raise ValidationError(
@@ -71,7 +71,7 @@ def parse(source: str) -> ParsedText:
 
 
 class _Reader:
-    """Puts the chunks of a source together."""
+    """A parser that assembles chunks into sections and collects errors."""
 
     def __init__(self) -> None:
         self.problems: list[FieldError] = []
@@ -99,22 +99,22 @@ class _Reader:
             self.block(chunk)
 
     def heading(self, chunk: _Chunk) -> None:
-        found = _ID.search(chunk.text)
-        if found is None:
+        id_match = _ID.search(chunk.text)
+        if id_match is None:
             self.refuse(chunk.line, msg("The heading has no id; write it at the end, as in {#facts}."))
         heading = _ID.sub("", chunk.text)[3:].strip()
-        self.sections.append((found.group(1) if found else "", heading, []))
+        self.sections.append((id_match.group(1) if id_match else "", heading, []))
 
     def block(self, chunk: _Chunk) -> None:
         _, _, blocks = self.sections[-1]
-        found = _ID.search(chunk.text)
-        own_id = found.group(1) if found else None
+        id_match = _ID.search(chunk.text)
+        explicit_id = id_match.group(1) if id_match else None
         text = _ID.sub("", chunk.text)
         demand = _DEMAND.fullmatch(text)
         if demand is None:
             text = text.removeprefix("\\")
             place = sum(block.kind is BlockKind.paragraph for block in blocks) + 1
-            blocks.append(Block(own_id or f"p{place}", BlockKind.paragraph, text))
+            blocks.append(Block(explicit_id or f"p{place}", BlockKind.paragraph, text))
             return
         number, text = int(demand.group(1)), demand.group(2)
         deadline: date | None = None
@@ -125,7 +125,7 @@ class _Reader:
             except ValueError:
                 self.refuse(chunk.line, msg("“%(text)s” is not a date.", text=mark.group(1)))
             text = DEADLINE_MARK.sub("", text)
-        blocks.append(Block(own_id or f"d{number}", BlockKind.demand, text, number, deadline))
+        blocks.append(Block(explicit_id or f"d{number}", BlockKind.demand, text, number, deadline))
 
     def result(self) -> ParsedText:
         if self.subject is None:
@@ -135,12 +135,14 @@ class _Reader:
         assert self.subject is not None
         return ParsedText(
             self.subject,
-            tuple(Section(one, heading, tuple(blocks)) for one, heading, blocks in self.sections),
+            tuple(
+                Section(section_id, heading, tuple(blocks)) for section_id, heading, blocks in self.sections
+            ),
         )
 
 
 def _chunks(source: str) -> Iterator[_Chunk]:
-    """The headings, paragraphs and demands of *source* with the number of their first line."""
+    """Yield the headings, paragraphs and demands of *source*, each with its first line number."""
     lines: list[str] = []
     start = 1
     for number, raw in enumerate(source.replace("\r\n", "\n").replace("\r", "\n").split("\n"), 1):
@@ -160,12 +162,12 @@ def _chunks(source: str) -> Iterator[_Chunk]:
 
 
 def passages(source: str) -> list[str]:
-    """The subject, headings, paragraphs and demands of *source*, each on one line and as it is written."""
+    """Return the subject, headings, paragraphs and demands of *source*, unparsed and each on one line."""
     return [chunk.text for chunk in _chunks(source)]
 
 
 def _join(lines: Sequence[str]) -> str:
-    """Wrapped lines as one; Japanese is joined without a space."""
+    """Join wrapped lines, without a space in Japanese."""
     text = lines[0]
     for line in lines[1:]:
         wide = _WIDE.match(line) is not None or _WIDE.fullmatch(text[-1]) is not None
@@ -174,12 +176,12 @@ def _join(lines: Sequence[str]) -> str:
 
 
 def write(document: Document, language: str) -> str:
-    """The editing text of one language; `parse` gives the same subject and sections back."""
+    """Serialize one language of *document* to the editing format; the inverse of `parse_source`."""
     return written(ParsedText(document.subject[language], document.sections[language]), language)
 
 
 def written(text: ParsedText, language: str) -> str:
-    """The editing text of what `parse` gives."""
+    """Serialize a `ParsedText` to the editing format."""
     parts = [f"# {text.subject}"]
     for section in text.sections:
         parts.append(f"## {section.heading} {{#{section.id}}}")
@@ -203,9 +205,9 @@ def _write_block(block: Block, language: str, place: int) -> str:
 
 
 def document_of(languages: Sequence[str], prevails: str, sources: dict[str, str]) -> Document:
-    """The document of the editing texts by language.
+    """Parse *sources*, keyed by language, into a document.
 
-    Raises `ValidationError`; a problem of the source is at ``ja/line 12``.
+    Raises `ValidationError` with locations such as ``ja/line 12``.
     """
     problems: list[FieldError] = []
     parsed: dict[str, ParsedText] = {}
@@ -213,7 +215,9 @@ def document_of(languages: Sequence[str], prevails: str, sources: dict[str, str]
         try:
             parsed[language] = parse(sources.get(language, ""))
         except ValidationError as error:
-            problems += [FieldError(f"{language}/{one.where}", one.sentence) for one in error.problems]
+            problems += [
+                FieldError(f"{language}/{problem.where}", problem.sentence) for problem in error.problems
+            ]
     if problems:
         raise ValidationError(problems)
     return Document(

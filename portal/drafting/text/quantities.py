@@ -1,7 +1,9 @@
-"""The figures of a letter (dates, articles, exhibits, amounts, periods), however they are written. Pure.
+"""Extract and normalize dates, article and exhibit numbers, amounts and periods from a letter.
 
-Two languages of one letter say the same only if these are the same. 令和8年12月18日, 二〇二六年十二月十八日
-and 18 December 2026 are one date, 第三十条の四 and Article 30-4 one article.
+These must agree between a letter's languages, however they are written:
+
+    令和8年12月18日 = 二〇二六年十二月十八日 = 18 December 2026
+    第三十条の四 = Article 30-4
 """
 
 from __future__ import annotations
@@ -54,7 +56,7 @@ _UNITS: Final[Mapping[str, tuple[str, int]]] = {
 
 @dataclass(frozen=True, order=True)
 class Figure:
-    """A figure in one form for all languages (``date`` ``2026-12-18``), and as it is written in the text."""
+    """A quantity in language-neutral form (``date``, ``2026-12-18``), with its original wording."""
 
     kind: str
     value: str
@@ -62,16 +64,16 @@ class Figure:
 
     @property
     def key(self) -> tuple[str, str]:
-        """What is compared."""
+        """The key for comparison between languages."""
         return self.kind, self.value
 
 
 _MONTH: Final = "|".join(MONTHS)
-# No figure begins within another one or is longer than anybody writes: a page full of digits takes no longer.
+# Numbers are bounded and never start inside another number, so long runs of digits stay fast.
 _COUNT: Final = r"(?<!\d)\d{1,9}"
 _N: Final = r"(?<!\d)(?<!\d[.,])\d[\d,]{0,20}(?:\.\d{1,9})?"
 _PROVISION: Final = r"\d{1,9}[a-z]?(?:-\d{1,9})?(?:\(\w+\))*"
-"""21, 30-4, 29A, 53(1)(d)."""
+"""A provision number such as 21, 30-4, 29A or 53(1)(d)."""
 _ERA: Final = "|".join(name for name, _ in ERAS)
 _ENGLISH: Final = re.compile(
     rf"""
@@ -106,7 +108,7 @@ _JAPANESE: Final = re.compile(
 
 
 def figures(text: str, language: str) -> tuple[Figure, ...]:
-    """The figures of *text* in their order; of a language without rules here those of English."""
+    """Return the quantities in *text*, in order. Languages other than Japanese use the English rules."""
     plain = unicodedata.normalize("NFKC", text)
     if language.partition("-")[0] == "ja":
         return tuple(_japanese(_in_digits(plain)))
@@ -114,66 +116,70 @@ def figures(text: str, language: str) -> tuple[Figure, ...]:
 
 
 def _english(text: str) -> Iterator[Figure]:
-    for found in _ENGLISH.finditer(text):
-        one = {name: value and value.lower() for name, value in found.groupdict().items()}
-        written = found[0]
-        month = one["month"] or one["month2"]
+    for match in _ENGLISH.finditer(text):
+        groups = {name: value and value.lower() for name, value in match.groupdict().items()}
+        written = match[0]
+        month = groups["month"] or groups["month2"]
         if month:
-            day = _day(one["year"] or one["year2"], MONTHS.index(month) + 1, one["day"] or one["day2"])
+            day = _day(
+                groups["year"] or groups["year2"], MONTHS.index(month) + 1, groups["day"] or groups["day2"]
+            )
             yield Figure("date", day, written)
-        elif one["iso"]:
-            yield Figure("date", one["iso"], written)
-        elif one["named"]:
-            kind = "exhibit" if one["named"].startswith("exhibit") else "article"
-            for number in re.findall(r"(?<![\w(-])\d+[a-z]?(?:-\d+)?", one["numbers"]):
+        elif groups["iso"]:
+            yield Figure("date", groups["iso"], written)
+        elif groups["named"]:
+            kind = "exhibit" if groups["named"].startswith("exhibit") else "article"
+            for number in re.findall(r"(?<![\w(-])\d+[a-z]?(?:-\d+)?", groups["numbers"]):
                 yield Figure(kind, number, written)
-        elif one["currency"] or one["currency2"]:
-            scale = _SCALES.get(one["scale"] or one["scale2"] or "", 1)
-            value = _value(one["amount"] or one["amount2"]) * scale
-            yield Figure("amount", _money(value, one["currency"] or one["currency2"]), written)
-        elif one["percent"]:
-            yield Figure("percent", f"{_value(one['percent']):g}", written)
+        elif groups["currency"] or groups["currency2"]:
+            scale = _SCALES.get(groups["scale"] or groups["scale2"] or "", 1)
+            value = _value(groups["amount"] or groups["amount2"]) * scale
+            yield Figure("amount", _money(value, groups["currency"] or groups["currency2"]), written)
+        elif groups["percent"]:
+            yield Figure("percent", f"{_value(groups['percent']):g}", written)
         else:
-            yield _period(_WORDS.get(one["count"]) or int(one["count"]), one["unit"], written)
+            yield _period(_WORDS.get(groups["count"]) or int(groups["count"]), groups["unit"], written)
 
 
 def _japanese(text: str) -> Iterator[Figure]:
     year = month = 0
-    for found in _JAPANESE.finditer(text):
-        one = {name: value and value.lower() for name, value in found.groupdict().items()}
-        if one["era"] or one["year"] or one["same"]:
-            year = _year(one) or year
-            month = int(one["month"] or (month if one["same"] == "同月" else 0))
-            if month and one["day"]:
-                yield Figure("date", _day(year, month, one["day"]), found[0])
-        elif one["exhibits"]:
-            for number in re.findall(r"\d+", one["exhibits"]):
-                yield Figure("exhibit", number, found[0])
+    for match in _JAPANESE.finditer(text):
+        groups = {name: value and value.lower() for name, value in match.groupdict().items()}
+        if groups["era"] or groups["year"] or groups["same"]:
+            year = _year(groups) or year
+            month = int(groups["month"] or (month if groups["same"] == "同月" else 0))
+            if month and groups["day"]:
+                yield Figure("date", _day(year, month, groups["day"]), match[0])
+        elif groups["exhibits"]:
+            for number in re.findall(r"\d+", groups["exhibits"]):
+                yield Figure("exhibit", number, match[0])
         else:
-            yield _other(one, found[0])
+            yield _other(groups, match[0])
 
 
-def _year(one: Mapping[str, str | None]) -> int | None:
-    """The year of a Japanese date; None where it is the one before (同年)."""
-    if one["era"]:
-        first = next(day for name, day in ERAS if name == one["era"])
-        return first.year - 1 + (1 if one["era_year"] == "元" else int(one["era_year"] or 1))
-    return int(one["year"]) if one["year"] else None
+def _year(groups: Mapping[str, str | None]) -> int | None:
+    """Return the year of a Japanese date, or None if it refers to the last-mentioned year (同年)."""
+    if groups["era"]:
+        first = next(day for name, day in ERAS if name == groups["era"])
+        return first.year - 1 + (1 if groups["era_year"] == "元" else int(groups["era_year"] or 1))
+    return int(groups["year"]) if groups["year"] else None
 
 
-def _other(one: Mapping[str, str | None], written: str) -> Figure:
-    """A Japanese figure that is neither a date in words nor an exhibit."""
-    if one["iso"]:
-        return Figure("date", one["iso"], written)
-    if one["article"]:
-        return Figure("article", one["article"] + (f"-{one['branch']}" if one["branch"] else ""), written)
-    if one["recital"]:
-        return Figure("article", one["recital"], written)
-    if one["currency"]:
-        return Figure("amount", _money(_myriads(one["amount"] or ""), one["currency"]), written)
-    if one["percent"]:
-        return Figure("percent", f"{_value(one['percent']):g}", written)
-    return _period(int(one["count"] or 0), one["unit"] or "", written)
+def _other(groups: Mapping[str, str | None], written: str) -> Figure:
+    """Parse a Japanese quantity other than a written-out date or an exhibit number."""
+    if groups["iso"]:
+        return Figure("date", groups["iso"], written)
+    if groups["article"]:
+        return Figure(
+            "article", groups["article"] + (f"-{groups['branch']}" if groups["branch"] else ""), written
+        )
+    if groups["recital"]:
+        return Figure("article", groups["recital"], written)
+    if groups["currency"]:
+        return Figure("amount", _money(_myriads(groups["amount"] or ""), groups["currency"]), written)
+    if groups["percent"]:
+        return Figure("percent", f"{_value(groups['percent']):g}", written)
+    return _period(int(groups["count"] or 0), groups["unit"] or "", written)
 
 
 def _money(value: float, currency: str) -> str:
@@ -181,7 +187,7 @@ def _money(value: float, currency: str) -> str:
 
 
 def _day(year: str | int, month: int, day: str) -> str:
-    """The date as ``2026-12-18``; one that does not exist as it is, so that it equals only itself."""
+    """Format a date as ``2026-12-18``. An invalid date is left as is, so that it equals only itself."""
     try:
         return date(int(year), month, int(day)).isoformat()
     except ValueError:
@@ -198,12 +204,12 @@ def _value(number: str) -> float:
 
 
 def _myriads(number: str) -> float:
-    """The value of 1億2000万, 3千万, 500."""
+    """Parse a number with Japanese multipliers, such as 1億2000万, 3千万 or 500."""
     total = 0.0
     for digits, scale in re.findall(r"([\d.,]+)((?:[千百]?[億万]|[千百])?)", number):
         times = 1
-        for one in scale:
-            times *= {"百": 10**2, "千": 10**3, "万": 10**4, "億": 10**8}[one]
+        for multiplier in scale:
+            times *= {"百": 10**2, "千": 10**3, "万": 10**4, "億": 10**8}[multiplier]
         total += _value(digits.rstrip(",.") or "0") * times
     return total
 
@@ -214,24 +220,24 @@ _KANJI: Final = re.compile(
 
 
 def _in_digits(text: str) -> str:
-    """Kanji numerals as digits where a unit follows them: 第三十条の四 becomes 第30条の4."""
+    """Convert kanji numerals that precede a unit to digits: 第三十条の四 becomes 第30条の4."""
     return _KANJI.sub(
-        lambda found: str(kanji_value(found[0])),
+        lambda match: str(kanji_value(match[0])),
         re.sub(r"(条の)([一二三四五六七八九十]{1,20})", _branch, text),
     )
 
 
-def _branch(found: re.Match[str]) -> str:
-    return f"{found[1]}{kanji_value(found[2])}"
+def _branch(match: re.Match[str]) -> str:
+    return f"{match[1]}{kanji_value(match[2])}"
 
 
 def kanji_value(numerals: str) -> int:
-    """The value of 二〇二六, of 三十, of 千二百."""
+    """Parse kanji numerals such as 二〇二六, 三十 or 千二百."""
     total, digit = 0, None
     if not re.search("[十百千]", numerals):
-        return int("".join(str(int(unicodedata.numeric(one))) for one in numerals))
-    for one in numerals:
-        value = int(unicodedata.numeric(one))
+        return int("".join(str(int(unicodedata.numeric(numeral))) for numeral in numerals))
+    for numeral in numerals:
+        value = int(unicodedata.numeric(numeral))
         if value >= 10:
             total += (1 if digit is None else digit) * value
             digit = None

@@ -1,8 +1,8 @@
-"""What changed between two texts of a letter, passage by passage; what was moved is shown as moved. Pure.
+"""Compare two versions of a letter passage by passage, detecting moved passages.
 
-The lines of the new text (`Line.is_new`) in their order are the new text, those of the old one
-(`Line.is_old`) the old, section by section; a test holds this for all texts. What changed inside a line is
-said by `portal.drafting.text.diff`.
+Within each section, the lines with `RedlineRow.is_new` reproduce the new text in order, and those with
+`RedlineRow.is_old` the old text; a test checks this for arbitrary texts. Changes within a line come from
+`portal.drafting.text.diff`.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ __all__ = [
 ]
 
 Words = tuple[tuple[str, bool], ...]
-"""A passage as a reader sees it: runs of text, and whether each is emphasised."""
+"""A passage as displayed: runs of text, each with an emphasis flag."""
 Key = tuple[bool, str]
-"""Something of the new text (True) or something that is gone from where it was (False), with its id."""
+"""An id, paired with True for an item of the new text or False for one that left its old position."""
 
 _OPENING: Final = 60
-"""Characters by which a passage is known that stands elsewhere now."""
+"""Number of characters shown of a moved passage at its old position."""
 _MOVED: Final[Mapping[tuple[str, bool], LazyMessage]] = {
     ("paragraph", True): msg("Moved here; it was paragraph %(n)s of “%(heading)s”."),
     ("paragraph", False): msg("Moved away; it is now paragraph %(n)s of “%(heading)s”."),
@@ -54,10 +54,10 @@ _MOVED: Final[Mapping[tuple[str, bool], LazyMessage]] = {
 
 @dataclass(frozen=True)
 class Spot:
-    """Where a passage stands in one of the two texts.
+    """The position of a passage in the old or new text, as described to the reader.
 
-    ``kind`` is ``paragraph`` or ``demand`` with its ``number`` in the section or the letter, or ``heading``
-    with that of the section; ``heading`` is the section's.
+    ``kind`` is ``paragraph`` (numbered within its section), ``demand`` (numbered within the letter) or
+    ``heading`` (with the section's number). ``heading`` is the heading of the section.
     """
 
     heading: str
@@ -67,10 +67,10 @@ class Spot:
 
 @dataclass(frozen=True)
 class Line:
-    """One line of a redline: a heading, paragraph or demand, old and new in one.
+    """One line of a redline, combining the old and new versions of a passage.
 
-    ``section_id`` is the section it stands in; ``kind`` is ``subject``, ``heading``, ``paragraph``
-    or ``demand``. ``other`` is where a moved passage came from, or of one that left, where it went.
+    ``kind`` is ``subject``, ``heading``, ``paragraph`` or ``demand``. For a moved passage, ``other`` is the
+    origin on the line at its new position, and the destination on the line at its old position.
     """
 
     section_id: str
@@ -81,17 +81,17 @@ class Line:
 
     @property
     def is_new(self) -> bool:
-        """Whether the new text has this line here."""
+        """Whether the new text has this line at this position."""
         return self.change not in {Change.removed, Change.left}
 
     @property
     def is_old(self) -> bool:
-        """Whether the old text had this line here."""
+        """Whether the old text had this line at this position."""
         return self.change not in {Change.added, Change.moved}
 
     @property
     def told(self) -> LazyMessage | None:
-        """Of what moved: from where, or where to."""
+        """A message giving the origin or destination of a moved passage, otherwise None."""
         if self.other is None:
             return None
         here = self.change is Change.moved
@@ -100,7 +100,7 @@ class Line:
 
     @property
     def shown(self) -> tuple[Piece, ...]:
-        """What is read on this line: of what left only how it began, for it stands where it went."""
+        """The pieces to display. A moved passage is truncated at its old position."""
         if self.change is not Change.left:
             return self.pieces
         text = old_text(self.pieces)
@@ -109,43 +109,43 @@ class Line:
 
 @dataclass(frozen=True)
 class Stretch:
-    """Neighbouring lines; those of a ``same`` one need not be read to know what changed."""
+    """Consecutive redline rows. A group with ``same`` set is unchanged and can be collapsed."""
 
     same: bool
     lines: tuple[Line, ...]
 
 
 def compare(old: Document, new: Document, language: str) -> tuple[Line, ...]:
-    """The whole letter in one language as a redline, line by line in the order of the new text.
+    """Return the redline of a letter in one language, in the order of the new text.
 
-    A language that one of the documents lacks is compared with nothing.
+    A document that lacks the language is treated as empty.
     """
     before, after = _Side(old, language), _Side(new, language)
     return tuple(_Comparison(before, after).lines())
 
 
 def folded(lines: Sequence[Line]) -> tuple[Stretch, ...]:
-    """The lines in stretches of what changed, with the headings above it, and of what did not.
+    """Group lines into changed runs, including their section headings, and unchanged runs.
 
-    One passage alone between two changes is read with them.
+    A single unchanged line is merged into the adjacent changed run.
     """
     changed = {line.section_id for line in lines if line.change is not Change.same}
     marked = [
         (line.change is Change.same and not (line.kind == "heading" and line.section_id in changed), line)
         for line in lines
     ]
-    runs = [(same, [line for _, line in some]) for same, some in groupby(marked, itemgetter(0))]
-    long = [(same and len(some) > 1, some) for same, some in runs]
+    runs = [(same, [line for _, line in group]) for same, group in groupby(marked, itemgetter(0))]
+    long = [(same and len(group) > 1, group) for same, group in runs]
     return tuple(
-        Stretch(same, tuple(line for _, run in some for line in run))
-        for same, some in groupby(long, itemgetter(0))
+        Stretch(same, tuple(line for _, run in group for line in run))
+        for same, group in groupby(long, itemgetter(0))
     )
 
 
 def as_read(block: Block, language: str = "en") -> Words:
-    """A block as a reader sees it, with a demand's number and deadline: these change too.
+    """Return a block as displayed, including a demand's number and deadline so that they are compared.
 
-    A footnote stands in brackets where its mark is.
+    Footnotes are shown inline, in brackets.
     """
     opens, closes = ("［注：", "］") if language == "ja" else (" [Note: ", "]")
     words: list[tuple[str, bool]] = []
@@ -160,7 +160,7 @@ def as_read(block: Block, language: str = "en") -> Words:
 
 
 class _Side:
-    """One of the two texts in one language, with what is asked of it all the time."""
+    """The old or new text in one language, indexed for lookup."""
 
     def __init__(self, document: Document, language: str) -> None:
         self.here = language in document.languages
@@ -169,71 +169,73 @@ class _Side:
         self.sections: Mapping[str, Section] = (
             {section.id: section for section in document.sections[language]} if self.here else {}
         )
-        self.blocks = {(one.id, block.id): block for one in self.sections.values() for block in one.blocks}
+        self.blocks = {
+            (section.id, block.id): block for section in self.sections.values() for block in section.blocks
+        }
 
     def spot(self, place: Place) -> Spot:
-        """Where the block, or the section of ``("facts", "")``, stands for a reader."""
+        """Return the position of a block, or of a section for a location such as ``("facts", "")``."""
         section = self.sections[place[0]]
         if not place[1]:
             return Spot(section.heading, "heading", list(self.sections).index(place[0]) + 1)
         block = self.blocks[place]
         if block.kind is BlockKind.demand:
             return Spot(section.heading, "demand", block.number or 0)
-        paragraphs = [one.id for one in section.blocks if one.kind is BlockKind.paragraph]
+        paragraphs = [sibling.id for sibling in section.blocks if sibling.kind is BlockKind.paragraph]
         return Spot(section.heading, "paragraph", paragraphs.index(block.id) + 1)
 
 
 class _Comparison:
-    """The lines of one language."""
+    """The redline builder for one language."""
 
     def __init__(self, old: _Side, new: _Side) -> None:
         self.old, self.new = old, new
         self.source = continued(tuple(old.sections.values()), tuple(new.sections.values()))
-        self.target = {there: here for here, there in self.source.items()}
+        self.target = {old_place: new_place for new_place, old_place in self.source.items()}
         weights = [len(section.blocks) for section in new.sections.values()]
         self.staying = _staying(list(old.sections), list(new.sections), weights)
 
     def lines(self) -> Iterator[Line]:
         if self.old.here or self.new.here:
             yield _line(("", "subject"), self.old.subject, self.new.subject)
-        old = [(one in self.staying, one) for one in self.old.sections]
-        for here, one in _woven(old, [(True, one) for one in self.new.sections]):
-            if here:
-                yield self._heading(one)
-                yield from self._blocks(one)
-            elif one in self.new.sections:
-                gone = (Piece(Change.removed, self.old.sections[one].heading),)
-                yield Line(one, "heading", Change.left, gone, self.new.spot((one, "")))
+        old = [(section_id in self.staying, section_id) for section_id in self.old.sections]
+        for in_new_text, section_id in _woven(old, [(True, section_id) for section_id in self.new.sections]):
+            if in_new_text:
+                yield self._heading(section_id)
+                yield from self._blocks(section_id)
+            elif section_id in self.new.sections:
+                gone = (Piece(Change.removed, self.old.sections[section_id].heading),)
+                yield Line(section_id, "heading", Change.left, gone, self.new.spot((section_id, "")))
             else:
-                yield _line((one, "heading"), ((self.old.sections[one].heading, False),), ())
-                for block in self.old.sections[one].blocks:
-                    yield self._gone((one, block.id))
+                yield _line((section_id, "heading"), ((self.old.sections[section_id].heading, False),), ())
+                for block in self.old.sections[section_id].blocks:
+                    yield self._gone((section_id, block.id))
 
-    def _heading(self, one: str) -> Line:
-        heading: Words = ((self.new.sections[one].heading, False),)
-        if one not in self.old.sections:
-            return _line((one, "heading"), (), heading)
-        before: Words = ((self.old.sections[one].heading, False),)
-        moved = None if one in self.staying else self.old.spot((one, ""))
-        return _line((one, "heading"), before, heading, moved)
+    def _heading(self, section_id: str) -> Line:
+        heading: Words = ((self.new.sections[section_id].heading, False),)
+        if section_id not in self.old.sections:
+            return _line((section_id, "heading"), (), heading)
+        before: Words = ((self.old.sections[section_id].heading, False),)
+        moved = None if section_id in self.staying else self.old.spot((section_id, ""))
+        return _line((section_id, "heading"), before, heading, moved)
 
-    def _blocks(self, one: str) -> Iterator[Line]:
-        """The blocks of a section of the new text, with those that are gone from it."""
-        before = self.old.sections[one].blocks if one in self.old.sections else ()
-        after = self.new.sections[one].blocks
-        later = [self.target.get((one, block.id), ("", "")) for block in before]
-        # By the ids of the new text, which a block that stays in its section may have got anew.
-        order = [there[1] if there[0] == one else "" for there in later]
+    def _blocks(self, section_id: str) -> Iterator[Line]:
+        """Yield the lines of a section of the new text, including blocks that were removed or moved away."""
+        before = self.old.sections[section_id].blocks if section_id in self.old.sections else ()
+        after = self.new.sections[section_id].blocks
+        later = [self.target.get((section_id, block.id), ("", "")) for block in before]
+        # Compare by new ids: a block may have been given a new id within its section.
+        order = [target[1] if target[0] == section_id else "" for target in later]
         staying = _staying(order, [block.id for block in after], [len(block.text) for block in after])
         old = [
-            (True, now) if now in staying else (False, block.id)
-            for now, block in zip(order, before, strict=True)
+            (True, new_id) if new_id in staying else (False, block.id)
+            for new_id, block in zip(order, before, strict=True)
         ]
-        for here, block_id in _woven(old, [(True, block.id) for block in after]):
-            if here:
-                yield self._here((one, block_id), stays=block_id in staying)
+        for in_new_text, block_id in _woven(old, [(True, block.id) for block in after]):
+            if in_new_text:
+                yield self._here((section_id, block_id), stays=block_id in staying)
             else:
-                yield self._gone((one, block_id))
+                yield self._gone((section_id, block_id))
 
     def _here(self, place: Place, *, stays: bool) -> Line:
         block, source = self.new.blocks[place], self.source.get(place)
@@ -253,7 +255,7 @@ class _Comparison:
 
 
 def _line(what: tuple[str, str], old: Words, new: Words, moved: Spot | None = None) -> Line:
-    """The line of a section and kind; ``()`` for the side that does not have it."""
+    """Build the line for a (section id, kind) pair. Pass ``()`` for the side that lacks the passage."""
     change = (
         Change.moved
         if moved is not None
@@ -269,7 +271,7 @@ def _line(what: tuple[str, str], old: Words, new: Words, moved: Spot | None = No
 
 
 def _pieces(old: Words, new: Words) -> tuple[Piece, ...]:
-    """As `diff`, but a word that is emphasised now, or no longer, has changed."""
+    """Diff like `diff_text`, but also treat a change of emphasis as a change."""
     if old == new:
         return tuple(Piece(Change.same, text, strong) for text, strong in new)
     before = [(word, strong) for text, strong in old for word in phrases(text)]
@@ -285,15 +287,15 @@ def _pieces(old: Words, new: Words) -> tuple[Piece, ...]:
 
 
 def _joined(change: Change, words: Sequence[tuple[str, bool]]) -> Iterator[Piece]:
-    for strong, some in groupby(words, itemgetter(1)):
-        yield Piece(change, "".join(word for word, _ in some), strong)
+    for strong, group in groupby(words, itemgetter(1)):
+        yield Piece(change, "".join(word for word, _ in group), strong)
 
 
 def _woven(old: Sequence[Key], new: Sequence[Key]) -> Iterator[Key]:
-    """Both in one order: that of the new text, each that is gone behind the one it stood behind."""
-    here, behind, last = set(new), defaultdict[Key | None, list[Key]](list), None
+    """Yield the new keys in order, with each departed old key after the key that it used to follow."""
+    new_keys, behind, last = set(new), defaultdict[Key | None, list[Key]](list), None
     for key in old:
-        if key in here:
+        if key in new_keys:
             last = key
         else:
             behind[last].append(key)
@@ -304,19 +306,20 @@ def _woven(old: Sequence[Key], new: Sequence[Key]) -> Iterator[Key]:
 
 
 def _staying(old: Sequence[str], new: Sequence[str], weights: Sequence[int]) -> set[str]:
-    """Those of *new* that stay where they were while others are moved around them.
+    """Return the items of *new* that count as unmoved.
 
-    It is the heaviest run that has the same order in both; *weights* are by *new*.
+    They are the heaviest subsequence common to *old* and *new*. *weights* is parallel to *new*.
     """
-    places = {one: place for place, one in enumerate(old)}
+    places = {item_id: place for place, item_id in enumerate(old)}
     best: list[tuple[int, int, str]] = []
-    """For each that *old* has too: weight of the heaviest run that ends in it, the one before it, itself."""
-    for one, weight in zip(new, weights, strict=True):
-        if one in places:
+    """Per common item: the weight of the heaviest run ending at it, its predecessor's index, and its id."""
+    for item_id, weight in zip(new, weights, strict=True):
+        if item_id in places:
             before = max(
-                ((run[0], at) for at, run in enumerate(best) if places[run[2]] < places[one]), default=(0, -1)
+                ((run[0], at) for at, run in enumerate(best) if places[run[2]] < places[item_id]),
+                default=(0, -1),
             )
-            best.append((before[0] + weight, before[1], one))
+            best.append((before[0] + weight, before[1], item_id))
     staying: set[str] = set()
     at = max(range(len(best)), key=lambda n: best[n][0], default=-1)
     while at >= 0:

@@ -1,6 +1,6 @@
-"""The redline on paper: what was added underlined, what was removed struck through, every language. Pure.
+"""Render a redline as a PDF in all languages, with additions underlined and deletions struck through.
 
-Set in the letter's faces, and a function of what is given alone: same input, same bytes.
+The PDF uses the letter's fonts. Output is deterministic: the same input gives the same bytes.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ COLOURS: Final[Mapping[Change, Colour]] = {
     Change.removed: (0.62, 0.0, 0.02),
 }
 RULES: Final[Mapping[Change, float]] = {Change.added: -0.16, Change.removed: 0.27}
-"""Where the rule of a piece runs, in parts of the type size above the baseline."""
+"""Offset of the underline or strikethrough above the baseline, as a fraction of the font size."""
 REHEARSAL: Final = "予行 / REHEARSAL"
 GETA: Final = "〓"
-"""Printers' sign for a character that they do not have."""
+"""The typographic placeholder for a missing glyph."""
 
 
 @dataclass(frozen=True)
 class Edition:
-    """One of the two revisions; its time in UTC."""
+    """One of the two compared revisions. ``published_at`` is in UTC."""
 
     number: int
     digest: str
@@ -47,10 +47,10 @@ class Edition:
 
 @dataclass(frozen=True)
 class Printed:
-    """What is printed.
+    """The content of a redline PDF.
 
-    ``notes`` (number, text) are those of the revisions behind the old one. ``style`` is the reader's way of
-    writing times; its language is that of the words around the letter's text.
+    ``notes`` holds (number, note) for the revisions after the old one. ``style`` is the reader's date and
+    time format; its language is also used for the labels around the letter's text.
     """
 
     association: Mapping[str, str]
@@ -73,7 +73,7 @@ class Printed:
 
 
 def redline_pdf(printed: Printed) -> bytes:
-    """The redline as a tagged PDF; a character that no typeface here has is printed as 〓."""
+    """Render the redline as a tagged PDF. Characters that no font covers are printed as 〓."""
     about = About(
         title=f"{REHEARSAL} {printed.title}" if printed.rehearsal else printed.title,
         author=str(text_in(printed.association, printed.style.language)),
@@ -92,13 +92,13 @@ def _blocks(printed: Printed) -> Iterator[Block | NewPage]:
     bold = serif(language, bold=True)
     yield Text(printed.title, bold, 16, 23, tag="H1", colour=INK, after=4, keep=True)
     yield small(text_in(printed.subject, language), language, size=SIZE, colour=BLACK, after=8)
-    for one in (printed.old, printed.new):
-        at = " ".join(write_instant(one.published_at, printed.style))
-        what = msg("Revision %(n)s", n=one.number)
-        yield small(f"{printed.says(what)}   {at}   {one.digest}", language)
+    for revision in (printed.old, printed.new):
+        at = " ".join(write_instant(revision.published_at, printed.style))
+        label = msg("Revision %(n)s", n=revision.number)
+        yield small(f"{printed.says(label)}   {at}   {revision.digest}", language)
     for number, note in printed.notes:
-        what = msg("What changed and why, in revision %(n)s:", n=number)
-        yield small(f"{printed.says(what)} {note}", language, size=9, colour=BLACK, before=5)
+        label = msg("What changed and why, in revision %(n)s:", n=number)
+        yield small(f"{printed.says(label)} {note}", language, size=9, colour=BLACK, before=5)
     legend = msg("New words are underlined, words that are gone are struck through.")
     yield small(printed.says(legend), language, before=5, after=12)
     for number, (code, lines) in enumerate(printed.lines.items()):
@@ -109,45 +109,45 @@ def _blocks(printed: Printed) -> Iterator[Block | NewPage]:
 
 
 def passage(line: Line, code: str, language: str) -> Iterator[Block]:
-    """A line in the letter's language *code*; where it moved is said above it in the reader's *language*."""
-    heads = line.kind in {"subject", "heading"}
+    """Lay out a line in the letter's language *code*, below any move notice in the reader's *language*."""
+    is_heading = line.kind in {"subject", "heading"}
     if line.told is not None:
-        said = line.told.render(language)
-        yield small(said, language, colour=INK, keep=True, before=10 if heads else 2, after=1)
+        move_notice = line.told.render(language)
+        yield small(move_notice, language, colour=INK, keep=True, before=10 if is_heading else 2, after=1)
     pieces = [replace(piece, text=printable(piece.text, code)) for piece in line.shown]
-    size = 13.0 if line.kind == "subject" else 11.5 if heads else SIZE
+    size = 13.0 if line.kind == "subject" else 11.5 if is_heading else SIZE
     yield Marked(
         pieces,
-        serif(code, bold=heads),
+        serif(code, bold=is_heading),
         size,
         size * (1.66 if code == "ja" else 1.43),
         tag={"subject": "H2", "heading": "H3"}.get(line.kind, "P"),
-        before=11.0 if heads and line.told is None else 0.0,
-        after=5.0 if heads else 6.5,
-        keep=heads,
+        before=11.0 if is_heading and line.told is None else 0.0,
+        after=5.0 if is_heading else 6.5,
+        keep=is_heading,
         bar=line.other is not None,
     )
 
 
 def small(text: str, language: str, **options: Any) -> Text:
-    """The portal's own words and other particulars, small."""
+    """Return a block of small type for labels and metadata."""
     size = options.pop("size", 8.5)
-    given: dict[str, Any] = {"colour": GREY, "after": 2.0, **options}
-    return Text(printable(text, language), sans(language), size, size * 1.5, **given)
+    attributes: dict[str, Any] = {"colour": GREY, "after": 2.0, **options}
+    return Text(printable(text, language), sans(language), size, size * 1.5, **attributes)
 
 
 def printable(text: str, language: str) -> str:
-    """*text* with 〓 for each character that no typeface here has."""
+    """Replace each character that no font covers with 〓."""
     if not unprintable(text, "serif", language):
         return text
-    return "".join(GETA if unprintable(one, "serif", language) else one for one in clusters(text))
+    return "".join(GETA if unprintable(cluster, "serif", language) else cluster for cluster in clusters(text))
 
 
 @dataclass
 class Marked:
-    """A passage whose pieces are underlined, struck through or neither; ``bar``: with a bar at its left.
+    """A layout block with underlined and struck-through pieces. ``bar`` draws a bar in the left margin.
 
-    Lengths in points. Lines are broken as if all of it were one text, so that both versions can be read.
+    Lengths are in points. Old and new pieces are wrapped as one text, so both versions can be read.
     """
 
     pieces: Sequence[Piece]
@@ -199,7 +199,8 @@ class Marked:
                     if piece.change in RULES:
                         rules.append((left, y + RULES[piece.change] * self.size, right, colour))
                     left = right
-        for left, y, right, colour in rules:  # artifacts, which do not stand inside of text
+        # Rules are PDF artifacts, which must be outside the tagged text.
+        for left, y, right, colour in rules:
             sheet.rule(left, y, right, weight=0.7, colour=colour)
         if self.bar:
             low = top - (end - start) * self.leading
@@ -211,7 +212,7 @@ class Marked:
 
 
 def _between(pieces: Sequence[Piece], start: int, end: int) -> Iterator[Piece]:
-    """What of the pieces stands at characters *start* to *end* of the joined text."""
+    """Yield the parts of *pieces* between offsets *start* and *end* of their joined text."""
     at = 0
     for piece in pieces:
         text = piece.text[max(start - at, 0) : max(end - at, 0)]
@@ -221,7 +222,7 @@ def _between(pieces: Sequence[Piece], start: int, end: int) -> Iterator[Piece]:
 
 
 class _Furniture:
-    """What stands on every page: which revisions, the page's number, the rehearsal's stamp."""
+    """The header and footer: revision numbers, page number and rehearsal stamp."""
 
     def __init__(self, printed: Printed) -> None:
         self._printed = printed
