@@ -1,1 +1,1 @@
-"""Brief + clause library -> first draft."""
+"""Compose a letter's first draft from a brief and the clause library."""

@@ -1,7 +1,7 @@
-"""The brief: the facts a letter is composed from, as a file (``brief.toml``) or as JSON. Pure.
+"""The brief: the input from which a letter is composed, parsed and validated from TOML or JSON.
 
-Everything a person reads is given once a language of the letter. The file ``brief.toml`` beside the
-rehearsal is a complete example with every field.
+Human-readable values are given in each of the letter's languages. For a complete example with every field,
+see ``portal/rehearsal/example/brief.toml``.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _Choice = TypeVar("_Choice", bound=StrEnum)
 
 
 class Tone(StrEnum):
-    """How the letter speaks: 要望書, 申入書, 警告書."""
+    """The type of letter: request (要望書), formal notice (申入書) or warning (警告書)."""
 
     request = "request"
     notice = "notice"
@@ -35,14 +35,14 @@ class Tone(StrEnum):
 
 
 class Basis(StrEnum):
-    """Whether a fact was observed (and has an exhibit) or is believed."""
+    """Whether a fact was observed, which requires an exhibit, or is only believed."""
 
     observed = "observed"
     belief = "belief"
 
 
 class Publication(StrEnum):
-    """What goes public once the letter is sent; names only of those who agreed to that."""
+    """What is published once the letter is sent. Members' names are published only with their consent."""
 
     nothing = "nothing"
     letter = "letter"
@@ -50,20 +50,20 @@ class Publication(StrEnum):
 
 
 class Paper(StrEnum):
-    """What the letter is printed on, if not on A4: what the United States and Canada use."""
+    """A paper size other than the default A4. US Letter is used in the United States and Canada."""
 
     letter = "letter"
 
 
 class Translation(StrEnum):
-    """Where the languages that do not prevail stand, if not as equal parts of the letter."""
+    """The placement of non-prevailing languages. By default, they are equal parts of the letter."""
 
     annex = "annex"
 
 
 @dataclass(frozen=True)
 class Flagship:
-    """A member that the letter names early on, by any of its names, with works that everybody knows."""
+    """A member to highlight early in the letter, identified by any of its names, and its well-known works."""
 
     member: str
     works: tuple[str, ...]
@@ -71,10 +71,10 @@ class Flagship:
 
 @dataclass(frozen=True)
 class Coalition:
-    """Who stands out among those the letter speaks for.
+    """The members and categories that the letter highlights.
 
-    ``categories``: whether the members' categories are named. None of this is typed into the text: it is
-    printed from the record, as the consents allow when the letter is issued.
+    ``categories`` controls whether the members' categories are listed. None of this is typed into the text:
+    it is printed from the record at issue, as far as the consents allow.
     """
 
     categories: bool = False
@@ -83,7 +83,7 @@ class Coalition:
 
 @dataclass(frozen=True)
 class Agent:
-    """Who accepts service for the addressee; ``address`` is lines by language."""
+    """The addressee's agent for service. ``address`` holds lines by language."""
 
     names: Text
     address: Mapping[str, tuple[str, ...]]
@@ -91,7 +91,7 @@ class Agent:
 
 @dataclass(frozen=True)
 class Addressee:
-    """Whom the letter goes to; ``address`` is lines by language, ``language`` the one it reads (BCP 47)."""
+    """The letter's recipient. ``address`` holds lines by language; ``language`` is its own (BCP 47)."""
 
     names: Text
     office: Text | None
@@ -103,7 +103,7 @@ class Addressee:
 
 @dataclass(frozen=True)
 class Product:
-    """The product or release that is the trigger; ``kind`` says what it is ("a video generation service")."""
+    """The product or release that prompted the letter. ``kind`` is, say, "a video generation service"."""
 
     names: Text
     kind: Text
@@ -114,7 +114,7 @@ class Product:
 
 @dataclass(frozen=True)
 class Fact:
-    """One thing stated about the product, with the numbers of its exhibits."""
+    """A statement about the product, with the numbers of the supporting exhibits."""
 
     text: Text
     basis: Basis
@@ -123,7 +123,7 @@ class Fact:
 
 @dataclass(frozen=True)
 class BriefExhibit:
-    """One observed output; ``captured_at`` in UTC, ``sha256`` as ``sha256:`` and hex."""
+    """An observed output. ``captured_at`` is in UTC, and ``sha256`` has the form ``sha256:<hex>``."""
 
     number: int
     title: Text
@@ -137,7 +137,7 @@ class BriefExhibit:
 
 @dataclass(frozen=True)
 class Demand:
-    """A demand: a clause of the library by its id, or own words (then ``clause`` is None)."""
+    """A demand, given either as the id of a library clause or as custom text."""
 
     clause: str | None
     text: Text | None
@@ -146,10 +146,10 @@ class Demand:
 
 @dataclass(frozen=True)
 class Brief:
-    """Everything the composer needs besides the association's name and the clause library.
+    """The composer's input, apart from the association's name and the clause library.
 
-    The first of ``jurisdictions`` governs. ``clauses``: ids of passages that a letter has only if it is
-    asked for them. ``channel``: where members' claims about outputs go.
+    The first of ``jurisdictions`` governs. ``clauses`` lists the ids of optional clauses to include.
+    ``channel`` is where members send claims about outputs.
     """
 
     languages: tuple[str, ...]
@@ -174,11 +174,11 @@ class Brief:
 
     @property
     def jurisdiction(self) -> str:
-        """Whose law governs the letter."""
+        """The governing jurisdiction."""
         return self.jurisdictions[0]
 
     def as_json(self) -> dict[str, Any]:
-        """The brief as a JSON value; `from_json` gives the same brief back."""
+        """Serialize the brief to JSON; the inverse of `brief_from_json`."""
         value = _plain(self)
         assert isinstance(value, dict)
         return {"format": FORMAT, **value}
@@ -187,14 +187,14 @@ class Brief:
 def _plain(value: object) -> Any:
     if is_dataclass(value):
         return {
-            key: _plain(one)
-            for key, one in vars(value).items()
-            if one is not None and not (isinstance(value, Brief) and one == ())
+            key: _plain(item)
+            for key, item in vars(value).items()
+            if item is not None and not (isinstance(value, Brief) and item == ())
         }
     if isinstance(value, Mapping):
-        return {key: _plain(one) for key, one in value.items()}
+        return {key: _plain(item) for key, item in value.items()}
     if isinstance(value, tuple):
-        return [_plain(one) for one in value]
+        return [_plain(item) for item in value]
     if isinstance(value, datetime):
         return value.isoformat().replace("+00:00", "Z")
     if isinstance(value, date):
@@ -203,33 +203,36 @@ def _plain(value: object) -> Any:
 
 
 def read_toml(data: bytes, name: str = "brief.toml") -> Brief:
-    """The brief in the bytes of a TOML file (UTF-8); *name* is used in messages.
+    """Parse a brief from UTF-8 TOML. *name* is the file name used in error messages.
 
-    Raises `ValidationError`; each problem's ``where`` names file, line where known, and field.
+    Raises `ValidationError`. Each error's ``where`` gives the file, the line if known, and the field.
     """
     text, value = parse_toml(data, name, MAX_BYTES)
     try:
         return from_json(value)
     except ValidationError as error:
         raise ValidationError(
-            [FieldError(place_in(text, name, str(one.where)), one.sentence) for one in error.problems]
+            [
+                FieldError(place_in(text, name, str(problem.where)), problem.sentence)
+                for problem in error.problems
+            ]
         ) from error
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Parsing ---
 
 
 def from_json(value: Mapping[str, Any]) -> Brief:
-    """The brief of a JSON (or parsed TOML) value.
+    """Build a brief from parsed JSON or TOML.
 
-    Raises `ValidationError` with every problem; ``where`` is the field, as in ``demands[2].deadline``.
+    Raises `ValidationError` with all errors. ``where`` is the field's path, such as ``demands[2].deadline``.
     """
     reader = Reader(_languages(value.get("languages")))
     if value.get("format") != FORMAT:
         reader.refuse("format", msg("The format must be “%(format)s”.", format=FORMAT))
     reader.known(value, "", {"format", "jurisdiction", *Brief.__dataclass_fields__})
     exhibits = tuple(
-        _exhibit(reader, one, n) for n, one in enumerate(reader.tables(value, "exhibits", least=0), 1)
+        _exhibit(reader, table, n) for n, table in enumerate(reader.tables(value, "exhibits", least=0), 1)
     )
     brief = Brief(
         languages=reader.languages,
@@ -242,13 +245,13 @@ def from_json(value: Mapping[str, Any]) -> Brief:
         delivery=reader.text(value, "delivery", "delivery", most=200),
         product=_product(reader, reader.table(value, "product", "product")),
         facts=tuple(
-            _fact(reader, one, n, {exhibit.number for exhibit in exhibits})
-            for n, one in enumerate(reader.tables(value, "facts", least=1), 1)
+            _fact(reader, table, n, {exhibit.number for exhibit in exhibits})
+            for n, table in enumerate(reader.tables(value, "facts", least=1), 1)
         ),
         exhibits=exhibits,
         frames=reader.words(value, "frames", "frames"),
         demands=tuple(
-            _demand(reader, one, n) for n, one in enumerate(reader.tables(value, "demands", least=1), 1)
+            _demand(reader, table, n) for n, table in enumerate(reader.tables(value, "demands", least=1), 1)
         ),
         clauses=reader.words(value, "clauses", "clauses"),
         coalition=_coalition(reader, value),
@@ -263,11 +266,11 @@ def from_json(value: Mapping[str, Any]) -> Brief:
 
 
 def _languages(value: object) -> tuple[str, ...]:
-    """The letter's languages. Without them nothing else can be read, so this raises `ValidationError` at once."""
+    """Parse the letter's languages. Raises `ValidationError` at once, as the other fields depend on them."""
     if (
         not isinstance(value, list)
         or not value
-        or any(not isinstance(one, str) or not LANGUAGE.fullmatch(one) for one in value)
+        or any(not isinstance(language, str) or not LANGUAGE.fullmatch(language) for language in value)
         or len(set(value)) != len(value)
     ):
         raise ValidationError(
@@ -277,18 +280,18 @@ def _languages(value: object) -> tuple[str, ...]:
 
 
 def _jurisdictions(reader: Reader, value: Mapping[str, Any]) -> tuple[str, ...]:
-    """One (``jurisdiction``) or several (``jurisdictions``)."""
+    """Parse either ``jurisdiction`` (a single value) or ``jurisdictions`` (a list)."""
     if "jurisdictions" not in value:
         return (reader.choice(value, "jurisdiction", "jurisdiction", JURISDICTIONS),)
     if "jurisdiction" in value:
         reader.refuse("jurisdiction", msg("Give “jurisdiction” or “jurisdictions”, not both."))
-    found = reader.words(value, "jurisdictions", "jurisdictions")
-    if not found or len(set(found)) != len(found) or not set(found) <= set(JURISDICTIONS):
+    codes = reader.words(value, "jurisdictions", "jurisdictions")
+    if not codes or len(set(codes)) != len(codes) or not set(codes) <= set(JURISDICTIONS):
         reader.refuse(
             "jurisdictions",
             msg("Choose at least one of these, each once: %(names)s.", names=", ".join(JURISDICTIONS)),
         )
-    return found or JURISDICTIONS[:1]
+    return codes or JURISDICTIONS[:1]
 
 
 def _choice_if_any(
@@ -302,19 +305,19 @@ def _choice_if_any(
 def _coalition(reader: Reader, value: Mapping[str, Any]) -> Coalition:
     if value.get("coalition") is None:
         return Coalition()
-    one = reader.table(value, "coalition", "coalition")
-    reader.known(one, "coalition.", {"categories", "flagships"})
-    categories = one.get("categories", False)
+    table = reader.table(value, "coalition", "coalition")
+    reader.known(table, "coalition.", {"categories", "flagships"})
+    categories = table.get("categories", False)
     if not isinstance(categories, bool):
         reader.refuse("coalition.categories", msg("This must be true or false."))
     flagships = []
-    for n, ship in enumerate(reader.tables(one, "flagships", least=0, within="coalition."), 1):
+    for n, flagship in enumerate(reader.tables(table, "flagships", least=0, within="coalition."), 1):
         where = f"coalition.flagships[{n}]"
-        reader.known(ship, f"{where}.", {"member", "works"})
-        member = reader.line(ship, "member", f"{where}.member")
+        reader.known(flagship, f"{where}.", {"member", "works"})
+        member = reader.line(flagship, "member", f"{where}.member")
         if member is None:
             reader.refuse(f"{where}.member", msg("Say which member it is, by any of its names."))
-        flagships.append(Flagship(member or "", reader.words(ship, "works", f"{where}.works")))
+        flagships.append(Flagship(member or "", reader.words(flagship, "works", f"{where}.works")))
     return Coalition(categories is True, tuple(flagships))
 
 
@@ -322,11 +325,11 @@ def _addressee(reader: Reader, value: Mapping[str, Any]) -> Addressee:
     reader.known(value, "addressee.", set(Addressee.__dataclass_fields__))
     agent = None
     if value.get("agent") is not None:
-        given = reader.table(value, "agent", "addressee.agent")
-        reader.known(given, "addressee.agent.", {"names", "address"})
+        agent_table = reader.table(value, "agent", "addressee.agent")
+        reader.known(agent_table, "addressee.agent.", {"names", "address"})
         agent = Agent(
-            names=reader.text(given, "names", "addressee.agent.names", most=200),
-            address=reader.address(given, "addressee.agent.address"),
+            names=reader.text(agent_table, "names", "addressee.agent.names", most=200),
+            address=reader.address(agent_table, "addressee.agent.address"),
         )
     language = reader.line(value, "language", "addressee.language")
     if language is not None and not LANGUAGE.fullmatch(language):
@@ -355,16 +358,16 @@ def _product(reader: Reader, value: Mapping[str, Any]) -> Product:
     )
 
 
-def _fact(reader: Reader, value: Mapping[str, Any], n: int, known: set[int]) -> Fact:
+def _fact(reader: Reader, value: Mapping[str, Any], n: int, exhibit_numbers: set[int]) -> Fact:
     where = f"facts[{n}]"
     reader.known(value, f"{where}.", {"text", "basis", "exhibits"})
     basis = Basis(reader.choice(value, "basis", f"{where}.basis", tuple(Basis)))
     exhibits = value.get("exhibits", [])
-    if not isinstance(exhibits, list) or any(not isinstance(one, int) for one in exhibits):
+    if not isinstance(exhibits, list) or any(not isinstance(item, int) for item in exhibits):
         reader.refuse(f"{where}.exhibits", msg("List the numbers of the exhibits, as in [1, 2]."))
         exhibits = []
     for number in exhibits:
-        if number not in known:
+        if number not in exhibit_numbers:
             reader.refuse(f"{where}.exhibits", msg("There is no exhibit %(n)s in this brief.", n=number))
     if basis is Basis.observed and not exhibits:
         reader.refuse(

@@ -1,4 +1,4 @@
-"""Reading a value from outside field by field, so that all that is wrong with it is told at once. Pure."""
+"""Parse and write TOML briefs, validating untrusted input field by field to report all errors at once."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from portal.core.parsing import instant_of
 from portal.drafting.text.document import check_text
 
 Text = Mapping[str, str]
-"""The same text in each language of the letter."""
+"""A text in each language of the letter."""
 
 
 def parse_toml(data: bytes, name: str, max_bytes: int) -> tuple[str, dict[str, Any]]:
-    """The text and the value of a TOML file (UTF-8). Raises `ValidationError` with file and line."""
+    """Return the text and parsed value of a UTF-8 TOML file. Raises `ValidationError` with the location."""
     if len(data) > max_bytes:
         raise ValidationError(
             [FieldError(name, msg("The file has more than %(most)s bytes.", most=max_bytes))]
@@ -34,29 +34,32 @@ def parse_toml(data: bytes, name: str, max_bytes: int) -> tuple[str, dict[str, A
         ) from error
     try:
         return text, tomllib.loads(text)
-    except (ValueError, RecursionError) as error:  # a number may have more digits than Python reads
-        told = "nested too deep" if isinstance(error, RecursionError) else str(error)
-        found = re.search(r"line (\d+)", told)
-        where = f"{name}, line {found.group(1)}" if found else name
+    except (ValueError, RecursionError) as error:  # ValueError also covers integers with too many digits.
+        detail = "nested too deep" if isinstance(error, RecursionError) else str(error)
+        line_match = re.search(r"line (\d+)", detail)
+        where = f"{name}, line {line_match.group(1)}" if line_match else name
         raise ValidationError(
-            [FieldError(where, msg("This is not valid TOML: %(error)s", error=told))]
+            [FieldError(where, msg("This is not valid TOML: %(error)s", error=detail))]
         ) from error
 
 
 def place_in(text: str, name: str, path: str) -> str:
-    """``brief.toml, line 31, demands[2].deadline``: tomllib keeps no lines, so the field is looked for."""
+    """Return a field's location, such as ``brief.toml, line 31, demands[2].deadline``.
+
+    tomllib does not record line numbers, so the field is searched for in *text*.
+    """
     parts = re.findall(r"([a-z_]+)(?:\[(\d+)\])?", path)
     lines = text.splitlines()
-    start, found = 0, None
+    start, line_index = 0, None
     for key, place in parts:
         table = rf"(?:\w+\.)*{key}"
         pattern = rf"\s*\[\[{table}\]\]" if place else rf"\s*(\[{table}\]|{key}\s*=|{key}\.)"
         hits = [n for n, line in enumerate(lines) if n >= start and re.match(pattern, line)]
-        wanted = int(place) - 1 if place else 0
-        if wanted >= len(hits):
+        hit_index = int(place) - 1 if place else 0
+        if hit_index >= len(hits):
             break
-        found = start = hits[wanted]
-    return f"{name}, {path}" if found is None else f"{name}, line {found + 1}, {path}"
+        line_index = start = hits[hit_index]
+    return f"{name}, {path}" if line_index is None else f"{name}, line {line_index + 1}, {path}"
 
 
 def toml_of(value: Mapping[str, Any], within: str = "") -> str:
@@ -70,7 +73,7 @@ def toml_of(value: Mapping[str, Any], within: str = "") -> str:
 
 
 class Reader:
-    """Collects in ``problems`` what is wrong; each method gives something usable in any case."""
+    """A field validator that collects errors in ``problems``. Methods return a usable value on error too."""
 
     def __init__(self, languages: tuple[str, ...]) -> None:
         self.languages = languages
@@ -80,37 +83,37 @@ class Reader:
         self.problems.append(FieldError(where, sentence))
 
     def table(self, value: Mapping[str, Any], key: str, where: str) -> Mapping[str, Any]:
-        one = value.get(key)
-        if isinstance(one, Mapping):
-            return one
+        raw = value.get(key)
+        if isinstance(raw, Mapping):
+            return raw
         self.refuse(where, msg("This part is missing."))
         return {}
 
     def tables(
         self, value: Mapping[str, Any], key: str, *, least: int, within: str = ""
     ) -> list[Mapping[str, Any]]:
-        many, where = value.get(key, []), f"{within}{key}"
-        if not isinstance(many, list) or not all(isinstance(one, Mapping) for one in many):
+        items, where = value.get(key, []), f"{within}{key}"
+        if not isinstance(items, list) or not all(isinstance(item, Mapping) for item in items):
             self.refuse(where, msg("This must be a list; write [[%(key)s]] before each entry.", key=where))
             return []
-        if len(many) < least:
+        if len(items) < least:
             self.refuse(where, msg("At least one is needed."))
-        return many
+        return items
 
     def words(self, value: Mapping[str, Any], key: str, where: str) -> tuple[str, ...]:
-        many = value.get(key, [])
-        if not isinstance(many, list) or any(
-            not isinstance(one, str) or check_text(one, 200) for one in many
+        items = value.get(key, [])
+        if not isinstance(items, list) or any(
+            not isinstance(item, str) or check_text(item, 200) for item in items
         ):
             self.refuse(where, msg('This must be a list of short texts, as in ["opt-out"].'))
             return ()
-        return tuple(many)
+        return tuple(items)
 
     def address(self, value: Mapping[str, Any], where: str) -> Mapping[str, tuple[str, ...]]:
-        """The lines of an address by language; one language is enough."""
+        """Return an address's lines by language. At least one language is required."""
         address: dict[str, tuple[str, ...]] = {}
-        given = value.get("address", {})
-        for language, lines in given.items() if isinstance(given, Mapping) else ():
+        raw = value.get("address", {})
+        for language, lines in raw.items() if isinstance(raw, Mapping) else ():
             if language not in self.languages:
                 self.refuse(f"{where}.{language}", msg("This is not a language of the letter."))
             elif not isinstance(lines, list) or any(
@@ -129,68 +132,68 @@ class Reader:
                 self.refuse(f"{where}{key}", msg("There is no such field; check the spelling."))
 
     def text(self, value: Mapping[str, Any], key: str, where: str, *, most: int = 2_000) -> Text:
-        one = self.text_if_any(value, key, where, most=most)
-        if one is None:
+        texts = self.text_if_any(value, key, where, most=most)
+        if texts is None:
             self.refuse(where, msg("This text is missing."))
             return dict.fromkeys(self.languages, "")
-        return one
+        return texts
 
     def text_if_any(
         self, value: Mapping[str, Any], key: str, where: str, *, most: int = 2_000
     ) -> Text | None:
-        one = value.get(key)
-        if one is None:
+        raw = value.get(key)
+        if raw is None:
             return None
-        if not isinstance(one, Mapping):
+        if not isinstance(raw, Mapping):
             self.refuse(where, msg('Give it once a language: { en = "…", ja = "…" }.'))
             return None
         result = {}
         for language in self.languages:
-            text = one.get(language)
-            wrong = (
+            text = raw.get(language)
+            error = (
                 msg("The text in “%(language)s” is missing.", language=language)
                 if not isinstance(text, str)
                 else check_text(text, most)
             )
-            if wrong is not None:
-                self.refuse(f"{where}.{language}", wrong)
+            if error is not None:
+                self.refuse(f"{where}.{language}", error)
             result[language] = text if isinstance(text, str) else ""
-        self.known(one, f"{where}.", set(self.languages))
+        self.known(raw, f"{where}.", set(self.languages))
         return result
 
     def day(self, value: Mapping[str, Any], key: str, where: str) -> date | None:
-        one = value.get(key)
-        if isinstance(one, date) and not isinstance(one, datetime):
-            return one
-        if isinstance(one, str):
+        raw = value.get(key)
+        if isinstance(raw, date) and not isinstance(raw, datetime):
+            return raw
+        if isinstance(raw, str):
             try:
-                return date.fromisoformat(one)
+                return date.fromisoformat(raw)
             except ValueError:
                 pass
-        if one is not None:
+        if raw is not None:
             self.refuse(where, msg("This is not a date like 2026-12-18."))
         return None
 
     def instant(self, value: Mapping[str, Any], key: str, where: str) -> datetime | None:
-        one = value.get(key)
-        at = instant_of(one) if isinstance(one, str | datetime) else None
+        raw = value.get(key)
+        at = instant_of(raw) if isinstance(raw, str | datetime) else None
         if at is not None:
             return at
         self.refuse(where, msg("This is not a time with its zone, like 2026-10-01T03:04:05Z."))
         return None
 
     def line(self, value: Mapping[str, Any], key: str, where: str) -> str | None:
-        one = value.get(key)
-        if one is None:
+        raw = value.get(key)
+        if raw is None:
             return None
-        wrong = check_text(one, 2_000) if isinstance(one, str) else msg("This must be a text.")
-        if wrong is not None:
-            self.refuse(where, wrong)
-        return str(one)
+        error = check_text(raw, 2_000) if isinstance(raw, str) else msg("This must be a text.")
+        if error is not None:
+            self.refuse(where, error)
+        return str(raw)
 
     def choice(self, value: Mapping[str, Any], key: str, where: str, names: tuple[str, ...]) -> str:
-        one = value.get(key)
-        if isinstance(one, str) and one in names:
-            return one
+        raw = value.get(key)
+        if isinstance(raw, str) and raw in names:
+            return raw
         self.refuse(where, msg("This must be one of: %(names)s.", names=", ".join(names)))
         return names[0]

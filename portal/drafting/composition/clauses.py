@@ -1,8 +1,9 @@
-"""The clause library: passages of letters as data files, each with its source and who checked it. Pure.
+"""The clause model and the built-in clauses, each with its legal source and who verified it.
 
-A clause is one TOML file under ``clauses/<jurisdiction>/`` (``any`` where no law is pleaded). One that nobody
-has verified stands in the library, and `usable` says why no letter may have it before counsel releases it.
-The association's own clauses are in the database; `portal.drafting.composition.library` gives both kinds together.
+A built-in clause is one TOML file in ``clause_files/<jurisdiction>/`` (``any`` if it pleads no law). An
+unverified clause is listed in the library, but `check_clause_usable` rejects it until counsel releases it.
+The association's custom clauses are in the database; `portal.drafting.composition.library` combines both
+kinds.
 """
 
 from __future__ import annotations
@@ -27,15 +28,15 @@ SLOT: Final = re.compile(r"\{([a-z_]+)\}")
 SLOTS: Final = frozenset(
     {"association", "addressee", "product", "release", "kind", "launched", "fields", "channel"}
 )
-"""The places a clause may have; `portal.drafting.composition.composer` fills them from the brief."""
+"""The placeholders that a clause may use. The composer fills them from the brief."""
 
 JURISDICTIONS: Final = ("any", "jp", "eu", "uk", "us")
 NOTES: Final = ("citation", "source", "verified_by", "contested_by")
-"""The fields about a clause that a file gives in English and, in a table named by the language, in others."""
+"""Metadata fields that a file gives in English, with translations in a table named after the language."""
 
 
 class Purpose(StrEnum):
-    """What a clause does in the letter; the order is the order of the letter."""
+    """The role of a clause in the letter, in order of appearance."""
 
     subject = "subject"
     standing = "standing"
@@ -52,7 +53,7 @@ class Purpose(StrEnum):
 
 
 class State(StrEnum):
-    """Whether somebody answers for what a clause says of the law, and who."""
+    """Whether a clause is verified against its source, released by counsel, or neither."""
 
     verified = "verified"
     released = "released"
@@ -61,13 +62,15 @@ class State(StrEnum):
 
 @dataclass(frozen=True)
 class Clause:
-    """A passage of the library.
+    """A reusable passage from the library.
 
-    ``order`` sorts the clauses of one purpose. ``text`` has named places in braces. ``verified_on`` is
-    None for a clause that nobody has checked against its source; ``released_on`` is the day (UTC) on which
-    counsel released these very words nevertheless. ``keep`` holds, by language, the words without which the
-    text would say more than the law does; they stand in the text. An ``optional`` clause is in a letter only
-    where the brief names it. ``not_with``: ids of clauses that say the contrary, or the same again.
+    - ``order`` sorts clauses that have the same purpose.
+    - ``text`` contains named placeholders in braces.
+    - ``verified_on`` is None if the clause has not been checked against its source.
+    - ``released_on`` is the date (UTC) on which counsel released this exact wording without verification.
+    - ``keep`` lists, by language, the words in the text without which it would overstate the law.
+    - ``optional`` clauses are included only if the brief lists them.
+    - ``not_with`` lists the ids of clauses that contradict or duplicate this one.
     """
 
     id: str
@@ -93,7 +96,7 @@ class Clause:
 
     @property
     def digest(self) -> str:
-        """Of the words, what they plead and how long they hold: what counsel releases, and nothing else."""
+        """The digest of exactly what counsel releases: the wording, legal basis and validity period."""
         return digest_of(
             {
                 "id": self.id,
@@ -108,19 +111,19 @@ class Clause:
 
     @property
     def state(self) -> State:
-        """Verified against its source, released by counsel without that, or neither."""
+        """The review status. Verification takes precedence over counsel's release."""
         if self.verified_on is not None:
             return State.verified
         return State.unverified if self.released_on is None else State.released
 
     def note(self, name: str, language: str) -> str:
-        """One of `NOTES` in *language*, or in English where it is not given in that."""
+        """Return the metadata field *name* (see `NOTES`) in *language*, falling back to English."""
         english: str = getattr(self, name)
         return self.notes.get(language, {}).get(name, english)
 
 
 def usable(clause: Clause, on: date) -> LazyMessage | None:
-    """Why a letter of the day *on* may not have *clause*; None where it may."""
+    """Return the reason why a letter dated *on* cannot use *clause*, or None if it can."""
     if clause.state is State.unverified:
         return msg("Nobody has verified this clause against its source, and counsel has not released it.")
     if clause.valid_from is not None and on < clause.valid_from:
@@ -133,15 +136,17 @@ def usable(clause: Clause, on: date) -> LazyMessage | None:
 
 
 def parse(data: str, jurisdiction: str) -> Clause:
-    """The clause in one file's text; a `ValueError` names what is wrong (the library is code, not input)."""
+    """Parse a built-in clause file. Raises `ValueError`, as these files are code rather than user input."""
     value = tomllib.loads(data)
     text = {language: one_line(words, language) for language, words in value["text"].items()}
-    notes = {key: one for key, one in value.items() if isinstance(one, dict) and key not in {"text", "keep"}}
+    notes = {
+        key: table for key, table in value.items() if isinstance(table, dict) and key not in {"text", "keep"}
+    }
     clause = Clause(
         id=value["id"],
         purpose=Purpose(value["purpose"]),
         jurisdiction=jurisdiction,
-        tones=frozenset(Tone(one) for one in value.get("tones", list(Tone))),
+        tones=frozenset(Tone(tone) for tone in value.get("tones", list(Tone))),
         order=value.get("order", 50),
         text=text,
         verified_on=value.get("verified_on"),
@@ -154,28 +159,28 @@ def parse(data: str, jurisdiction: str) -> Clause:
         notes=notes,
         **{name: value.get(name, "") for name in NOTES},
     )
-    wrong = set(value) - set(Clause.__dataclass_fields__) - set(notes)
-    wrong |= {name for table in notes.values() for name in table} - set(NOTES)
-    if wrong:
-        raise ValueError(f"{clause.id} has unknown fields: {', '.join(sorted(wrong))}")
+    unknown_fields = set(value) - set(Clause.__dataclass_fields__) - set(notes)
+    unknown_fields |= {name for table in notes.values() for name in table} - set(NOTES)
+    if unknown_fields:
+        raise ValueError(f"{clause.id} has unknown fields: {', '.join(sorted(unknown_fields))}")
     for language, words in text.items():
-        if strange := strange_places(words):
-            raise ValueError(f"{clause.id} ({language}) has unknown places: {', '.join(strange)}")
-    for language, kept in clause.keep.items():
-        if missing := [one for one in kept if one not in text.get(language, "")]:
+        if unknown := strange_places(words):
+            raise ValueError(f"{clause.id} ({language}) has unknown places: {', '.join(unknown)}")
+    for language, required in clause.keep.items():
+        if missing := [phrase for phrase in required if phrase not in text.get(language, "")]:
             raise ValueError(f"{clause.id} ({language}) lacks what must be kept: {', '.join(missing)}")
     return clause
 
 
 def strange_places(words: str) -> list[str]:
-    """The places in *words* that the composer does not know, and braces that are no place at all."""
+    """Return the unknown placeholders and stray braces in *words*."""
     return sorted({*SLOT.findall(words)} - SLOTS) + sorted(set(re.findall(r"[{}]", SLOT.sub("", words))))
 
 
 def one_line(words: str, language: str) -> str:
-    """*words* as one paragraph.
+    """Collapse whitespace so that *words* forms a single line.
 
-    Japanese lines are joined without the space of the line break; a space inside Latin words stays.
+    In Japanese, spaces are removed except between ASCII characters.
     """
     joined = " ".join(words.split())
     return re.sub(r"(?<![!-~]) | (?![!-~])", "", joined) if language == "ja" else joined
@@ -183,7 +188,7 @@ def one_line(words: str, language: str) -> str:
 
 @lru_cache(maxsize=1)
 def library() -> tuple[Clause, ...]:
-    """All clauses that ship with the portal, sorted by id."""
+    """Return all built-in clauses, sorted by id."""
     clauses = [
         parse(path.read_text(encoding="utf-8"), path.parent.name) for path in sorted(FOLDER.glob("*/*.toml"))
     ]
@@ -203,9 +208,9 @@ def chosen(
     tone: Tone,
     named: Collection[str] = (),
 ) -> tuple[Clause, ...]:
-    """The clauses of one purpose for a jurisdiction and tone, in their order.
+    """Return the clauses for a purpose, jurisdiction and tone, in order.
 
-    Optional ones are among them only where *named* has their ids.
+    Optional clauses are included only if their ids are in *named*.
     """
     fitting = [
         clause

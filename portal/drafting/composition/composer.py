@@ -1,7 +1,7 @@
-"""From a brief and the clause library to a complete first draft. Pure: same input, same text.
+"""Compose a complete first draft from a brief and the clause library. Output is deterministic.
 
-The text never says how many members sign or who they are: that stands in the parts of the letter that
-are computed when it is issued. So a revision's text is the issued text, to the letter.
+The text never states the number or names of the signatories, which are computed when the letter is issued. A
+revision's text is therefore exactly the text that is issued.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ MONTHS: Final = (
     "December",
 )
 PUBLIC: Final = "any-publication-"
-"""The passage that tells the addressee what goes public is this and `portal.drafting.composition.brief.Publication`."""
+"""Id prefix of the clauses that tell the addressee what will be published. The suffix is a `Publication`."""
 ARGUMENTS: Final[Mapping[str, LazyMessage]] = {
     "opt-out": msg("Rightholders can ask for exclusion afterwards (opt-out)"),
     "publicly-available": msg("The works are publicly available on the internet"),
@@ -45,15 +45,15 @@ ARGUMENTS: Final[Mapping[str, LazyMessage]] = {
     "research-exception": msg("The training data was collected for research"),
     "fair-use": msg("Training is fair use"),
 }
-"""What the other side may say, by the name that the ids of the answers have; see `argument_of`."""
+"""Labels of the other side's arguments, keyed by the name used in clause ids (see `get_argument_name`)."""
 
 Passage = tuple[Block, Mapping[str, str]]
-"""A block without its text, and its text by language."""
+"""A block without its text, and the text by language."""
 
 
 @dataclass(frozen=True)
 class Composition:
-    """The draft, and for each ``section/block`` the id of the clause it came from ("" for own words)."""
+    """A draft, and the source clause id of each ``section/block`` ("" for custom text)."""
 
     document: Document
     origins: Mapping[str, str]
@@ -62,11 +62,10 @@ class Composition:
 def compose(
     brief: Brief, association: Mapping[str, str], clauses: Iterable[Clause] | None = None, *, on: date
 ) -> Composition:
-    """The draft of *brief*, as of the day *on*, for the association of these names (by language).
+    """Compose the draft for *brief* as of the date *on*. *association* holds its names by language.
 
-    Without *clauses* it is made from those that ship with the portal. Raises `ValidationError` where the library
-    lacks a clause that is asked for, has it in not all of the letter's languages, where one may not be used
-    on that day, or where two exclude each other.
+    *clauses* defaults to the built-in clauses. Raises `ValidationError` if a required clause is missing,
+    lacks one of the letter's languages or is not usable on that date, or if two clauses exclude each other.
     """
     return _Composer(brief, association, tuple(library() if clauses is None else clauses), on).run()
 
@@ -109,33 +108,35 @@ class _Composer:
         return Composition(check(document), self.origins)
 
     def refuse(self, where: str, sentence: LazyMessage) -> None:
-        """Say what is wrong, once: a clause may be used in several places."""
+        """Record an error, ignoring duplicates: a clause may be used several times."""
         problem = FieldError(where, sentence)
         if problem not in self.problems:
             self.problems.append(problem)
 
-    # --- clauses ----------------------------------------------------------------------------------
+    # --- Clauses ---
 
     def fitting(self, purpose: Purpose, jurisdictions: Sequence[str] = ()) -> tuple[Clause, ...]:
-        """The clauses of one purpose under these laws; without any, under the one that governs.
+        """Return the clauses for *purpose* under *jurisdictions*, by default the governing one.
 
-        A passage that the brief asks for takes the place of the usual ones that it may not stand with.
+        A clause that the brief requests replaces the default clauses that it excludes.
         """
         named = {*self.brief.clauses, f"{PUBLIC}{self.brief.publication}"}
-        displaced = {other for one in self.clauses if one.id in named for other in one.not_with} - named
-        found: dict[str, Clause] = {}
+        displaced = {
+            other for clause in self.clauses if clause.id in named for other in clause.not_with
+        } - named
+        selected: dict[str, Clause] = {}
         for jurisdiction in jurisdictions or (self.brief.jurisdiction,):
-            for one in chosen(self.clauses, purpose, jurisdiction, self.brief.tone, named):
-                if one.id not in displaced:
-                    found[one.id] = one
-        return tuple(found.values())
+            for clause in chosen(self.clauses, purpose, jurisdiction, self.brief.tone, named):
+                if clause.id not in displaced:
+                    selected[clause.id] = clause
+        return tuple(selected.values())
 
     def words(self, clause: Clause, *, marks: bool = True) -> dict[str, str]:
-        """The clause with its places filled, in each language; *marks*: whether the text may have any."""
+        """Fill in the clause's placeholders in each language. With *marks*, escape markup in the values."""
         self.used[clause.id] = clause
-        wrong = usable(clause, self.on)
-        if wrong is not None:
-            self.refuse(clause.id, wrong)
+        reason = usable(clause, self.on)
+        if reason is not None:
+            self.refuse(clause.id, reason)
         result = {}
         for language in self.brief.languages:
             if language not in clause.text:
@@ -164,25 +165,27 @@ class _Composer:
         }
 
     def exclusions(self) -> None:
-        """Where two clauses of the letter may not stand together; each pair is named once."""
-        for one in sorted(self.used):
+        """Record an error for each pair of clauses that exclude each other, once per pair."""
+        for clause_id in sorted(self.used):
             for other in sorted(self.used):
-                if other in self.used[one].not_with and not (
-                    one > other and one in self.used[other].not_with
+                if other in self.used[clause_id].not_with and not (
+                    clause_id > other and clause_id in self.used[other].not_with
                 ):
-                    self.refuse(one, msg("This clause may not stand in one letter with “%(id)s”.", id=other))
+                    self.refuse(
+                        clause_id, msg("This clause may not stand in one letter with “%(id)s”.", id=other)
+                    )
 
-    # --- the parts of the letter --------------------------------------------------------------------
+    # --- Sections ---
 
     def subject(self) -> Mapping[str, str]:
-        found = self.found("subject", Purpose.subject)
-        return self.words(found[0], marks=False) if found else {}
+        clauses = self.found("subject", Purpose.subject)
+        return self.words(clauses[0], marks=False) if clauses else {}
 
     def found(self, section: str, purpose: Purpose, jurisdiction: str = "") -> tuple[Clause, ...]:
-        """The fitting clauses, of which there has to be one."""
+        """Return the matching clauses, recording an error if there are none."""
         under = jurisdiction or self.brief.jurisdiction
-        found = self.fitting(purpose, (under,))
-        if not found:
+        clauses = self.fitting(purpose, (under,))
+        if not clauses:
             self.refuse(
                 section,
                 msg(
@@ -191,7 +194,7 @@ class _Composer:
                     jurisdiction=under,
                 ),
             )
-        return found
+        return clauses
 
     def passages(self, section: str, purpose: Purpose) -> list[Passage]:
         return self.paragraphs(section, self.found(section, purpose))
@@ -207,15 +210,17 @@ class _Composer:
         return Block(f"p{n}", BlockKind.paragraph, ""), text
 
     def laws(self) -> list[tuple[str, str, list[Passage]]]:
-        """A section for each law that is pleaded; the one that governs comes first and has the plain id."""
+        """Return a section per jurisdiction. The governing one comes first and has the id ``law``."""
         first, *others = self.brief.jurisdictions
         if not others:
             return [("law", "law", self.passages("law", Purpose.law))]
         result = [("law", f"law-{first}", self.passages("law", Purpose.law))]
-        for one in others:
-            section = f"law-{one}"
+        for jurisdiction in others:
+            section = f"law-{jurisdiction}"
             clauses = [
-                clause for clause in self.found(section, Purpose.law, one) if clause.id not in self.used
+                clause
+                for clause in self.found(section, Purpose.law, jurisdiction)
+                if clause.id not in self.used
             ]
             result.append((section, section, self.paragraphs(section, clauses)))
         return result
@@ -229,7 +234,7 @@ class _Composer:
         return result
 
     def fact(self, fact: Fact) -> dict[str, str]:
-        """The fact's own words, and behind them its exhibits or that it is believed."""
+        """Return the fact's text, followed by its exhibit references and any statement of belief."""
         ending: Mapping[str, str] = {}
         if fact.basis is Basis.belief:
             ending = self.words(self.found("facts", Purpose.belief)[0])
@@ -243,22 +248,22 @@ class _Composer:
         return result
 
     def frames(self) -> list[Passage]:
-        """The answers to the other side's arguments: what holds everywhere and what each law adds."""
+        """Return the rebuttals of the other side's arguments, both general and jurisdiction-specific."""
         result: list[Passage] = []
         for n, frame in enumerate(self.brief.frames, 1):
-            found = sorted(
+            rebuttals = sorted(
                 (
-                    one
-                    for one in self.fitting(Purpose.frame, self.brief.jurisdictions)
-                    if argument_of(one) == frame
+                    clause
+                    for clause in self.fitting(Purpose.frame, self.brief.jurisdictions)
+                    if argument_of(clause) == frame
                 ),
-                key=lambda one: (
-                    one.order,
-                    ("any", *self.brief.jurisdictions).index(one.jurisdiction),
-                    one.id,
+                key=lambda clause: (
+                    clause.order,
+                    ("any", *self.brief.jurisdictions).index(clause.jurisdiction),
+                    clause.id,
                 ),
             )
-            if not found:
+            if not rebuttals:
                 self.refuse(
                     f"frames[{n}]",
                     msg(
@@ -266,7 +271,7 @@ class _Composer:
                         argument=ARGUMENTS.get(frame, frame),
                     ),
                 )
-            result += self.paragraphs("frame", found, len(result))
+            result += self.paragraphs("frame", rebuttals, len(result))
         return result
 
     def demands(self) -> list[Passage]:
@@ -280,8 +285,8 @@ class _Composer:
     def demand(self, demand: Demand, number: int) -> Mapping[str, str]:
         if demand.text is not None:
             return {language: escaped(text) for language, text in demand.text.items()}
-        known = self.fitting(Purpose.demand, self.brief.jurisdictions)
-        for clause in known:
+        available = self.fitting(Purpose.demand, self.brief.jurisdictions)
+        for clause in available:
             if clause.id == demand.clause:
                 return self.words(clause)
         self.refuse(
@@ -289,53 +294,59 @@ class _Composer:
             msg(
                 "There is no demand “%(id)s” in the library; there are: %(known)s.",
                 id=demand.clause,
-                known=", ".join(clause.id for clause in known),
+                known=", ".join(clause.id for clause in available),
             ),
         )
         return {}
 
 
 def argument_of(clause: Clause) -> str:
-    """The other side's argument that *clause* answers: ``opt-out`` for ``any-frame-opt-out-2``."""
-    found = re.fullmatch(r"[a-z]+-frame-(.+?)(-\d+)?", clause.id)
-    return found[1] if found else clause.id
+    """Return the argument that *clause* rebuts, such as ``opt-out`` for ``any-frame-opt-out-2``."""
+    match = re.fullmatch(r"[a-z]+-frame-(.+?)(-\d+)?", clause.id)
+    return match[1] if match else clause.id
 
 
 def _section(id_: str, head: str, blocks: Sequence[Passage], language: str) -> Section:
     return Section(
         id_,
         heading(head, language),
-        tuple(Block(one.id, one.kind, text[language], one.number, one.deadline) for one, text in blocks),
+        tuple(
+            Block(block.id, block.kind, text[language], block.number, block.deadline)
+            for block, text in blocks
+        ),
     )
 
 
 def _filled(text: str, slots: Mapping[str, str]) -> str:
-    """*text* with its places filled, in one pass: what is filled in is not looked at again."""
-    return SLOT.sub(lambda found: slots[found.group(1)], text)
+    """Fill in the placeholders in a single pass, so that substituted values are never expanded."""
+    return SLOT.sub(lambda match: slots[match.group(1)], text)
 
 
 def day_in_words(day: date, language: str) -> str:
-    """30 September 2026, or 2026年9月30日."""
+    """Format a date as "30 September 2026" or "2026年9月30日"."""
     if language == "ja":
         return f"{day.year}年{day.month}月{day.day}日"
     return f"{day.day} {MONTHS[day.month - 1]} {day.year}"
 
 
 def due_in_words(day: date | str, language: str) -> str:
-    """By 18 December 2026., or 期限：2026年12月18日, as printed; *day* may be ISO 8601, as in a record."""
+    """Format a deadline as "By 18 December 2026." or "期限：2026年12月18日".
+
+    *day* may be an ISO 8601 string, as stored in a record.
+    """
     words = day_in_words(date.fromisoformat(day) if isinstance(day, str) else day, language)
     return f"期限：{words}" if language == "ja" else f"By {words}."
 
 
 def release_in_words(name: str, version: str | None, language: str) -> str:
-    """Version 3 of Playsmith, or 「Playsmith」バージョン3; without a version the name alone."""
+    """Format a release as "version 3 of Playsmith" or "「Playsmith」バージョン3", or the name alone."""
     if language == "ja":
         return f"「{name}」バージョン{version}" if version else f"「{name}」"
     return f"version {version} of {name}" if version else name
 
 
 def exhibits_in_words(numbers: Sequence[int], language: str) -> str:
-    """Exhibit 1; Exhibits 1, 2 and 3; 証拠1・2・3."""
+    """Format exhibit numbers as "Exhibit 1", "Exhibits 1, 2 and 3" or "証拠1・2・3"."""
     if not numbers:
         return ""
     if language == "ja":
@@ -346,14 +357,14 @@ def exhibits_in_words(numbers: Sequence[int], language: str) -> str:
 
 
 def _with_reference(text: str, reference: str, language: str) -> str:
-    """The reference in brackets before the full stop."""
+    """Insert *reference* in brackets before the final full stop."""
     if language == "ja":
         return f"{text.removesuffix('。')}（{reference}）。"
     return f"{text.removesuffix('.')} ({reference})."
 
 
 def addressed(address: Mapping[str, Sequence[str]], agent: Mapping[str, Any] | None) -> dict[str, list[str]]:
-    """The addressee's address lines by language, followed by its agent for service, if there is one."""
+    """Return the addressee's address lines by language, followed by any agent for service."""
     if not agent:
         return {language: list(lines) for language, lines in address.items()}
     words = {"ja": "送達代理人："}

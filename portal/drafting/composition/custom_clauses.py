@@ -1,4 +1,4 @@
-"""A clause that the association writes itself: as JSON, and what is wrong with it. Pure."""
+"""Serialize and validate the association's custom clauses."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ from portal.drafting.text.document import check_text
 from portal.drafting.text.markup import check_marks
 
 ID: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)+")
-"""At least one hyphen: a clause is never called like a page (``new``)."""
+"""An id needs a hyphen, so that it cannot collide with a URL segment such as ``new``."""
 MAX_ID: Final = 60
 MAX_TEXT: Final = 5_000
-"""Characters of a clause in one language."""
+"""Maximum length of a clause in one language, in characters."""
 MAX_NOTE: Final = 1_000
-"""Characters of what is said about a clause: its citation, its source, who contests it."""
+"""Maximum length of a clause's citation, source or other metadata, in characters."""
 
 
 def as_json(clause: Clause) -> dict[str, Any]:
-    """What the association wrote, as JSON; `from_json` gives the same clause back, verified by nobody."""
+    """Serialize a custom clause to JSON, without any verification or release."""
     return {
         "id": clause.id,
         "purpose": clause.purpose.value,
@@ -45,12 +45,12 @@ def as_json(clause: Clause) -> dict[str, Any]:
 
 
 def from_json(value: Mapping[str, Any]) -> Clause:
-    """The clause of `as_json`."""
+    """Build an unverified clause from the output of `clause_to_json`."""
     return Clause(
         id=value["id"],
         purpose=Purpose(value["purpose"]),
         jurisdiction=value["jurisdiction"],
-        tones=frozenset(Tone(one) for one in value["tones"]),
+        tones=frozenset(Tone(tone) for tone in value["tones"]),
         order=value["order"],
         text=value["text"],
         citation=value["citation"],
@@ -68,9 +68,9 @@ def from_json(value: Mapping[str, Any]) -> Clause:
 
 
 def problems(clause: Clause, known: Collection[str]) -> tuple[FieldError, ...]:
-    """Everything that keeps *clause* out of the library; *known* are the ids of the others.
+    """Return all validation errors of *clause*. *known* holds the ids of the existing clauses.
 
-    ``where`` is the clause's field, for the texts with the language behind it (``text_ja``).
+    ``where`` is the field's name, with a language suffix for texts (``text_ja``).
     """
     return (*_identity(clause), *_words(clause), *_grounds(clause, known))
 
@@ -100,19 +100,19 @@ def _words(clause: Clause) -> Iterator[FieldError]:
     places = {frozenset(SLOT.findall(words)) for words in clause.text.values()}
     for language, words in clause.text.items():
         where = f"text_{language}"
-        wrong = check_text(SLOT.sub("x", words), MAX_TEXT) or check_marks(words)
-        if strange := strange_places(words):
-            wrong = msg(
-                "These are no places that the portal can fill: %(places)s.", places=", ".join(strange)
+        error = check_text(SLOT.sub("x", words), MAX_TEXT) or check_marks(words)
+        if unknown := strange_places(words):
+            error = msg(
+                "These are no places that the portal can fill: %(places)s.", places=", ".join(unknown)
             )
-        elif wrong is None and len(places) > 1:
-            wrong = msg("The places in braces must be the same in every language.")
-        if wrong is not None:
-            yield FieldError(where, wrong)
-        for kept in clause.keep.get(language, ()):
-            if kept not in words:
+        elif error is None and len(places) > 1:
+            error = msg("The places in braces must be the same in every language.")
+        if error is not None:
+            yield FieldError(where, error)
+        for required in clause.keep.get(language, ()):
+            if required not in words:
                 yield FieldError(
-                    f"keep_{language}", msg("“%(words)s” does not stand in the text.", words=kept)
+                    f"keep_{language}", msg("“%(words)s” does not stand in the text.", words=required)
                 )
 
 
@@ -124,10 +124,10 @@ def _grounds(clause: Clause, known: Collection[str]) -> Iterator[FieldError]:
     if clause.source_url and not re.fullmatch(r"https?://[^\s<>\"]+", clause.source_url):
         yield FieldError("source_url", msg("Write a web address that begins with https://."))
     for name in ("citation", "source", "source_url", "contested_by"):
-        said = getattr(clause, name)
-        if said and (wrong := check_text(said, MAX_NOTE)):
-            yield FieldError(name, wrong)
+        value = getattr(clause, name)
+        if value and (error := check_text(value, MAX_NOTE)):
+            yield FieldError(name, error)
     if clause.valid_from and clause.valid_until and clause.valid_until < clause.valid_from:
         yield FieldError("valid_until", msg("The last day is before the first."))
-    for one in sorted(clause.not_with - set(known)):
-        yield FieldError("not_with", msg("There is no clause “%(id)s”.", id=one))
+    for clause_id in sorted(clause.not_with - set(known)):
+        yield FieldError("not_with", msg("There is no clause “%(id)s”.", id=clause_id))

@@ -1,4 +1,4 @@
-"""What the sections of a composed letter are headed with, by language. Pure."""
+"""Section headings of a composed letter, by language."""
 
 from __future__ import annotations
 
@@ -25,5 +25,5 @@ HEADINGS: Final[Mapping[str, Mapping[str, str]]] = {
 
 
 def heading(which: str, language: str) -> str:
-    """One of `HEADINGS`; English where the language has none."""
+    """Return a heading from `HEADINGS` in *language*, falling back to English."""
     return HEADINGS[which].get(language, HEADINGS[which]["en"])

@@ -1,4 +1,4 @@
-"""Use cases of the clause library: what ships with the portal, the association's own, counsel's release."""
+"""The clause library service: built-in and custom clauses, their versions, and counsel's releases."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from portal.drafting.composition.clauses import Clause, State, library
 from portal.drafting.models import ClauseRelease, ClauseVersion, ReleaseKind
 
 MAX_REASON: Final = 2_000
-"""Characters of the reason for a version, a release or its withdrawal."""
+"""Maximum length of the reason for a version, release or withdrawal, in characters."""
 
 
 @dataclass(frozen=True)
 class Decision:
-    """What counsel decided about the words with this digest; times in UTC."""
+    """Counsel's decision on the wording with this digest. ``at`` is in UTC."""
 
     digest: str
     kind: ReleaseKind
@@ -36,7 +36,7 @@ class Decision:
 
 @dataclass(frozen=True)
 class Version:
-    """A clause as it was written once. Number 0 is the one that ships with the portal."""
+    """One version of a clause. Version 0 is the built-in one."""
 
     number: int
     clause: Clause
@@ -47,9 +47,9 @@ class Version:
 
 @dataclass(frozen=True)
 class Entry:
-    """A clause of the library: what letters have now, and newer words that wait for counsel, if any do.
+    """A library entry: the clause used in letters, and any newer wording that awaits counsel's release.
 
-    Where letters have none yet, both are the same.
+    For an unreleased clause with no built-in version, both have the same wording.
     """
 
     clause: Clause
@@ -59,7 +59,7 @@ class Entry:
 
 @dataclass(frozen=True)
 class History:
-    """Everything about one clause, the newest first."""
+    """A clause's entry, with its versions and counsel's decisions, newest first."""
 
     entry: Entry
     versions: tuple[Version, ...]
@@ -67,48 +67,48 @@ class History:
 
     @property
     def newest(self) -> Version:
-        """The words that a new version begins from, and that counsel releases."""
+        """The version that editing starts from and that counsel releases."""
         return self.versions[0]
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def clauses_now(session: Session) -> tuple[Clause, ...]:
-    """What letters are composed from: the shipped clauses and the newest version of each own one, by id.
+    """Return the clauses for composing letters: built-in ones and the newest custom versions, sorted by id.
 
-    An own version of a shipped clause takes its place once counsel has released it. An own clause that is not
-    released is optional whatever it says: it keeps no letter from being composed, and where a brief names it,
-    `clauses.usable` says why it cannot be had.
+    A custom version replaces a built-in clause once counsel releases it. An unreleased custom clause is
+    always treated as optional, so it cannot block composition; if a brief requests it,
+    `clauses.check_clause_usable` explains why it is unavailable.
     """
     return tuple(entry.clause for entry in _entries(session))
 
 
 def entries(session: Session, act: Actor) -> tuple[Entry, ...]:
-    """The whole library, by id."""
+    """Return all library entries, sorted by id."""
     require_permission(act, Permission.clause_read)
     return _entries(session)
 
 
 def history(session: Session, act: Actor, *, clause_id: str) -> History:
-    """One clause with its versions and what counsel decided. Raises `NotFound`."""
+    """Return a clause with its versions and counsel's decisions, or raise `NotFound`."""
     require_permission(act, Permission.clause_read)
     return _history(session, clause_id)
 
 
-# --- writing --------------------------------------------------------------------------------------
+# --- Changes ---
 
 
 def add_version(session: Session, act: Actor, *, clause: Clause, after: int | None, note: str) -> None:
-    """A new clause (*after* None) or the next version of one, whose newest version on the screen was *after*.
+    """Add a new clause (*after* is None), or the version that follows the one that the user edited.
 
-    Raises `ValidationError` with all that is wrong, `StaleDataError` if somebody else wrote a version meanwhile, `Conflict`
-    for a version that says nothing new.
+    Raises `ValidationError` with all errors, `StaleDataError` if *after* is no longer the newest version, and
+    `Conflict` if nothing has changed.
     """
     require_permission(act, Permission.clause_edit)
-    known = {entry.clause.id: entry for entry in _entries(session)}
-    problems = [*custom_clauses.problems(clause, known), *_no_reason("note", note)]
-    if after is None and clause.id in known:
+    entries_by_id = {entry.clause.id: entry for entry in _entries(session)}
+    problems = [*custom_clauses.problems(clause, entries_by_id), *_no_reason("note", note)]
+    if after is None and clause.id in entries_by_id:
         problems.append(FieldError("id", msg("There is a clause with this name already.")))
     if problems:
         raise ValidationError(problems)
@@ -134,16 +134,16 @@ def add_version(session: Session, act: Actor, *, clause: Clause, after: int | No
             written_by_name=act.person_name,
         )
     )
-    session.flush()  # who writes the same number at the same moment fails here, and is told at the second try
+    session.flush()  # A concurrent insert of this number fails here; its retry reports the conflict.
     log.append(
         session, act, "drafting:clause:written", clause.id, {"number": number, "digest": clause.digest}
     )
 
 
 def release(session: Session, act: Actor, *, clause_id: str, digest: str, reason: str) -> None:
-    """Counsel answers for the newest words of a clause, which are those with *digest* and no others.
+    """Record counsel's release of a clause's newest wording, which must match *digest*.
 
-    Raises `StaleDataError` if they are others by now, `Conflict` where there is nothing to release.
+    Raises `StaleDataError` if the wording has changed, and `Conflict` if it is already verified or released.
     """
     newest = _decided(session, act, clause_id, digest, reason)
     if newest.state is not State.unverified:
@@ -152,7 +152,7 @@ def release(session: Session, act: Actor, *, clause_id: str, digest: str, reason
 
 
 def withdraw_release(session: Session, act: Actor, *, clause_id: str, digest: str, reason: str) -> None:
-    """Take a release back: new letters cannot have these words; those that are published keep them."""
+    """Withdraw a release. New letters cannot use this wording; published ones are not affected."""
     newest = _decided(session, act, clause_id, digest, reason)
     if newest.state is not State.released:
         raise Conflict(msg("These words are not released."))
@@ -160,7 +160,7 @@ def withdraw_release(session: Session, act: Actor, *, clause_id: str, digest: st
 
 
 def _decided(session: Session, act: Actor, clause_id: str, digest: str, reason: str) -> Clause:
-    """The newest words of the clause, if they are those that counsel has read."""
+    """Check the permission and reason, and return the newest wording if it is the one counsel reviewed."""
     require_permission(act, Permission.clause_release)
     newest = _history(session, clause_id).newest.clause
     if newest.digest != digest:
@@ -192,11 +192,11 @@ def _decide(session: Session, act: Actor, clause: Clause, kind: ReleaseKind, rea
 def _no_reason(where: str, reason: str) -> list[FieldError]:
     if 0 < len(reason.strip()) <= MAX_REASON:
         return []
-    asked: LazyMessage = msg("Say why, in at most %(most)s characters.", most=MAX_REASON)
-    return [FieldError(where, asked)]
+    message: LazyMessage = msg("Say why, in at most %(most)s characters.", most=MAX_REASON)
+    return [FieldError(where, message)]
 
 
-# --- inside ---------------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def _entries(session: Session) -> tuple[Entry, ...]:
@@ -209,18 +209,18 @@ def _entries(session: Session) -> tuple[Entry, ...]:
         newest,
         sa.and_(ClauseVersion.clause_id == newest.c.clause_id, ClauseVersion.number == newest.c.number),
     )
-    standing = _standing(_decisions(session))
-    shipped = {one.id: _released(one, standing) for one in library()}
-    found = {one.id: Entry(one, None, own=False) for one in shipped.values()}
+    latest = _standing(_decisions(session))
+    shipped = {clause.id: _released(clause, latest) for clause in library()}
+    entries_by_id = {clause.id: Entry(clause, None, own=False) for clause in shipped.values()}
     for row in session.scalars(query):
-        found[row.clause_id] = _entry(
-            _released(custom_clauses.from_json(row.clause), standing), shipped.get(row.clause_id)
+        entries_by_id[row.clause_id] = _entry(
+            _released(custom_clauses.from_json(row.clause), latest), shipped.get(row.clause_id)
         )
-    return tuple(found[one] for one in sorted(found))
+    return tuple(entries_by_id[clause_id] for clause_id in sorted(entries_by_id))
 
 
 def _entry(own: Clause, shipped: Clause | None) -> Entry:
-    """Of a clause that the association wrote, or wrote anew."""
+    """Build the entry for a custom clause, which may override the built-in clause *shipped*."""
     if own.state is State.released:
         return Entry(own, None, own=True)
     return Entry(shipped or replace(own, optional=True), own, own=True)
@@ -228,7 +228,7 @@ def _entry(own: Clause, shipped: Clause | None) -> Entry:
 
 def _history(session: Session, clause_id: str) -> History:
     decisions = _decisions(session, clause_id)
-    standing = _standing(decisions)
+    latest = _standing(decisions)
     rows = session.scalars(
         sa.select(ClauseVersion)
         .where(ClauseVersion.clause_id == clause_id)
@@ -237,22 +237,24 @@ def _history(session: Session, clause_id: str) -> History:
     versions = [
         Version(
             row.number,
-            _released(custom_clauses.from_json(row.clause), standing),
+            _released(custom_clauses.from_json(row.clause), latest),
             row.note,
             row.written_at,
             row.written_by_name,
         )
         for row in rows
     ]
-    shipped = next((_released(one, standing) for one in library() if one.id == clause_id), None)
+    shipped = next((_released(clause, latest) for clause in library() if clause.id == clause_id), None)
     if shipped is not None:
         versions.append(Version(0, shipped, "", None, ""))
     if not versions:
         raise NotFound
     newest = versions[0]
     entry = _entry(newest.clause, shipped) if newest.number else Entry(newest.clause, None, own=False)
-    said = [_decision(row) for row in sorted(decisions, key=lambda row: row.decided_at, reverse=True)]
-    return History(entry, tuple(versions), tuple(said))
+    history_items = [
+        _decision(row) for row in sorted(decisions, key=lambda row: row.decided_at, reverse=True)
+    ]
+    return History(entry, tuple(versions), tuple(history_items))
 
 
 def _decisions(session: Session, clause_id: str | None = None) -> list[ClauseRelease]:
@@ -263,13 +265,13 @@ def _decisions(session: Session, clause_id: str | None = None) -> list[ClauseRel
 
 
 def _standing(decisions: Iterable[ClauseRelease]) -> Mapping[tuple[str, str], ClauseRelease]:
-    """The latest decision about each text; *decisions* come in their order."""
-    return {(one.clause_id, one.digest): one for one in decisions}
+    """Map (clause id, digest) to its latest decision. *decisions* must be sorted oldest first."""
+    return {(decision.clause_id, decision.digest): decision for decision in decisions}
 
 
-def _released(clause: Clause, standing: Mapping[tuple[str, str], ClauseRelease]) -> Clause:
-    """*clause* with who released these very words, if somebody did."""
-    decision = standing.get((clause.id, clause.digest))
+def _released(clause: Clause, latest: Mapping[tuple[str, str], ClauseRelease]) -> Clause:
+    """Return *clause* with the details of the current release of its exact wording, if any."""
+    decision = latest.get((clause.id, clause.digest))
     if decision is None or decision.kind is ReleaseKind.withdrawn:
         return clause
     return replace(clause, released_by=decision.decided_by_name, released_on=decision.decided_at.date())

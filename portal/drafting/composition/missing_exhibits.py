@@ -1,4 +1,4 @@
-"""Which exhibits a letter's brief describes that nobody has entered yet."""
+"""Find exhibits that a letter's brief describes but that have not been added to the campaign."""
 
 from __future__ import annotations
 
@@ -11,24 +11,24 @@ from portal.evidence import service as evidence
 
 
 def described(session: Session, act: Actor, campaign_id: str) -> tuple[evidence.Described, ...]:
-    """Those of the campaign's newest letter, by number; the letter names them by it."""
-    every = service.letters_of(session, act, campaign_id=campaign_id)
-    letters = [one for one in every if one.abandoned_at is None]
+    """Return the missing exhibits of the newest letter that is not abandoned, matched by exhibit number."""
+    all_letters = service.letters_of(session, act, campaign_id=campaign_id)
+    letters = [letter for letter in all_letters if letter.abandoned_at is None]
     if not letters:
         return ()
-    there = {one.number for one in evidence.exhibits(session, campaign_id)}
-    newest = max(letters, key=lambda one: one.number)
+    existing = {exhibit.number for exhibit in evidence.exhibits(session, campaign_id)}
+    newest = max(letters, key=lambda letter: letter.number)
     return tuple(
         evidence.Described(
-            number=one.number,
-            title=one.title,
-            captured_at=one.captured_at,
-            note=one.note or {},
-            url=one.url,
-            prompt=one.prompt,
-            product=one.version,
-            sha256=one.sha256,
+            number=exhibit.number,
+            title=exhibit.title,
+            captured_at=exhibit.captured_at,
+            note=exhibit.note or {},
+            url=exhibit.url,
+            prompt=exhibit.prompt,
+            product=exhibit.version,
+            sha256=exhibit.sha256,
         )
-        for one in from_json(newest.brief).exhibits
-        if one.number not in there
+        for exhibit in from_json(newest.brief).exhibits
+        if exhibit.number not in existing
     )
