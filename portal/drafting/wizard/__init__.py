@@ -1,1 +1,1 @@
-"""Step-by-step brief."""
+"""The wizard in which staff write a brief step by step."""

@@ -1,8 +1,7 @@
-"""The briefs that ship with the portal, due in time whenever they are read.
+"""Load the example briefs, with their deadlines moved into the future.
 
-In the files the demands have fixed deadlines, and the letters in ``docs/examples`` are drawn from them as
-they are. Whoever begins a letter with an example needs later ones: no vote opens on a demand that was due
-last year.
+The files have fixed deadlines, and the letters in ``docs/examples`` are generated from them unchanged. A new
+letter needs later ones, because a vote cannot open with a deadline in the past.
 """
 
 from __future__ import annotations
@@ -17,28 +16,28 @@ from portal.drafting.readiness.consistency_checks import country_of, is_working_
 
 FOLDER: Final = PACKAGE_DIR / "rehearsal" / "example"
 LEAST: Final = timedelta(weeks=6)
-"""Until the first demand is due: time to read, to vote, to countersign, and for the addressee to answer."""
+"""Minimum time until the first deadline: for reading, voting, countersigning and the addressee's reply."""
 
 _DEADLINE: Final = re.compile(r"^(deadline = )(\d{4}-\d\d-\d\d)$", re.MULTILINE)
 
 
 def example(name: str, on: date) -> str:
-    """The file *name* of `FOLDER` as TOML text, for a letter that is begun *on* this day.
+    """Return the TOML text of the example *name* in `FOLDER`, for a letter started on the date *on*.
 
-    Where its first demand would be due in less than `LEAST`, all deadlines move by the same number of weeks,
-    and on from there to a day on which the addressee works.
+    If the first deadline is less than `MIN_LEAD_TIME` away, all deadlines move by the same number of weeks,
+    and then on to the addressee's next working day if necessary.
     """
     text = (FOLDER / name).read_text(encoding="utf-8")
-    due = [date.fromisoformat(found) for _, found in _DEADLINE.findall(text)]
+    due = [date.fromisoformat(iso_date) for _, iso_date in _DEADLINE.findall(text)]
     if not due or min(due) >= on + LEAST:
         return text
     weeks = -((min(due) - on - LEAST) // timedelta(weeks=1))
     country = country_of(tomllib.loads(text)["addressee"].get("address", {}))
 
-    def moved(found: re.Match[str]) -> str:
-        day = date.fromisoformat(found[2]) + timedelta(weeks=weeks)
+    def moved(match: re.Match[str]) -> str:
+        day = date.fromisoformat(match[2]) + timedelta(weeks=weeks)
         while not is_working_day(day, country):
             day += timedelta(days=1)
-        return f"{found[1]}{day.isoformat()}"
+        return f"{match[1]}{day.isoformat()}"
 
     return _DEADLINE.sub(moved, text)

@@ -1,7 +1,7 @@
-"""What a page of the guided brief asks, and what was answered: fields over the brief's JSON. Pure.
+"""Map the brief wizard's form fields to and from the brief's JSON.
 
-A `Question` stands for one value of the brief by its path, written as in the messages of
-`portal.drafting.composition.brief` (``facts[2].text.en``): so each message finds its field.
+A `WizardQuestion` identifies a value by its path (``facts[2].text.en``). Errors from
+`portal.drafting.composition.brief` use the same paths, so each can be attached to its field.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _TOKEN: Final = re.compile(r"([A-Za-z_][\w-]*)|\[(\d+)\]")
 
 
 class Kind(StrEnum):
-    """How a question is answered; the last four with one or several of its options, or yes and no."""
+    """A question's input type. ``one``, ``many`` and ``numbers`` select options; ``yes`` is a checkbox."""
 
     line = "line"
     text = "text"
@@ -37,10 +37,10 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True)
 class Question:
-    """One field: ``value`` as in the brief's JSON. ``language``: that of what is typed.
+    """One field of the wizard. ``value`` is in the brief's JSON format, ``language`` that of the input.
 
-    ``needed``: kept also when it is empty, so that the page says what lacks. ``aside``: for the few who
-    want it; folded away while it is empty.
+    A ``needed`` field is stored even when empty, so that the page can report it as missing. An ``aside``
+    field is rarely used, and is collapsed while empty.
     """
 
     path: str
@@ -55,13 +55,13 @@ class Question:
 
     @property
     def name(self) -> str:
-        """The path as the name of a field: ``facts-2-text-en``."""
+        """The form field name for the path, such as ``facts-2-text-en``."""
         return "-".join(key or place for key, place in _TOKEN.findall(self.path))
 
 
 @dataclass(frozen=True)
 class Group:
-    """Questions under one heading; ``row`` is the path where they are one of several alike, ``facts[2]``."""
+    """Questions under one heading. For a repeatable row, ``row`` is its path, such as ``facts[2]``."""
 
     heading: LazyMessage | None
     questions: tuple[Question, ...]
@@ -69,11 +69,11 @@ class Group:
 
 
 CHOOSE: Final = msg("Choose")
-"""What stands in a list to open before anything is chosen."""
+"""The label of a drop-down list's empty option."""
 
 
 def at(value: Any, path: str) -> Any:
-    """What stands at *path*, or None."""
+    """Return the value at *path*, or None. List indexes start at 1."""
     for key, place in _TOKEN.findall(path):
         try:
             value = value[key] if key else value[int(place) - 1]
@@ -83,18 +83,18 @@ def at(value: Any, path: str) -> Any:
 
 
 def put(value: dict[str, Any], path: str, one: Any) -> None:
-    """Put *one* at *path*; what is missing on the way is made."""
+    """Set the value at *path* to *one*, creating missing containers."""
     tokens = [key or int(place) - 1 for key, place in _TOKEN.findall(path)]
-    here: Any = value
+    node: Any = value
     for token, following in zip(tokens, [*tokens[1:], None], strict=True):
         fresh: Any = one if following is None else [] if isinstance(following, int) else {}
         if isinstance(token, int):
-            here.extend({} for _ in range(token + 1 - len(here)))
+            node.extend({} for _ in range(token + 1 - len(node)))
             if following is None:
-                here[token] = one
-        elif following is None or token not in here:
-            here[token] = fresh
-        here = here[token]
+                node[token] = one
+        elif following is None or token not in node:
+            node[token] = fresh
+        node = node[token]
 
 
 def texts(
@@ -108,7 +108,7 @@ def texts(
     aside: bool = False,
     hint: LazyMessage | None = None,
 ) -> tuple[Question, ...]:
-    """A question for each language of the letter."""
+    """Return one question for each language of the letter."""
     return tuple(
         Question(
             f"{path}.{language}",
@@ -125,42 +125,45 @@ def texts(
 
 
 def answered(groups: Iterable[Group], typed: Mapping[str, Any]) -> dict[str, Any]:
-    """The part of the brief that the answers make; *typed* is by the questions' names.
+    """Convert the submitted values, keyed by question name, to a part of the brief.
 
-    What is empty is left out where it may be; of a text that is given in one language the others stay too.
+    Empty optional values are omitted. If a text is entered in one language, its other languages are kept even
+    when empty.
     """
     part: dict[str, Any] = {}
     for group in groups:
         if group.row is not None:
             put(part, group.row, {})
-        begun = {_text_of(one) for one in group.questions if typed.get(one.name)} - {""}
-        for one in group.questions:
-            given = typed.get(one.name)
-            if given or one.needed or _text_of(one) in begun:
-                put(part, one.path, _plain(one, given))
+        started_texts = {_text_of(question) for question in group.questions if typed.get(question.name)} - {
+            ""
+        }
+        for question in group.questions:
+            value = typed.get(question.name)
+            if value or question.needed or _text_of(question) in started_texts:
+                put(part, question.path, _plain(question, value))
     return part
 
 
-def _text_of(one: Question) -> str:
-    """The path of the text that a question is a language of; empty for any other."""
-    several = one.language is not None and one.kind in {Kind.line, Kind.text}
-    return one.path.rpartition(".")[0] if several else ""
+def _text_of(question: Question) -> str:
+    """Return the path of the multilingual text that the question belongs to, or "" if there is none."""
+    is_multilingual = question.language is not None and question.kind in {Kind.line, Kind.text}
+    return question.path.rpartition(".")[0] if is_multilingual else ""
 
 
-def _plain(one: Question, given: Any) -> Any:
-    if one.kind is Kind.numbers:
-        return sorted(int(number) for number in given or ())
-    if one.kind is Kind.lines:
-        return [line.strip() for line in (given or "").splitlines() if line.strip()]
-    if one.kind is Kind.many:
-        return list(given or ())
-    if one.kind is Kind.yes:
-        return bool(given)
-    return one_line(given or "", one.language or "")
+def _plain(question: Question, value: Any) -> Any:
+    if question.kind is Kind.numbers:
+        return sorted(int(number) for number in value or ())
+    if question.kind is Kind.lines:
+        return [line.strip() for line in (value or "").splitlines() if line.strip()]
+    if question.kind is Kind.many:
+        return list(value or ())
+    if question.kind is Kind.yes:
+        return bool(value)
+    return one_line(value or "", question.language or "")
 
 
 def typed_of(one: Question) -> Any:
-    """The question's value as its field holds it; `answered` gives the value back."""
+    """Return the question's value as form data; the inverse of `collect_answers`."""
     if one.kind is Kind.lines:
         return "\n".join(one.value or ())
     if one.kind in {Kind.many, Kind.numbers}:
@@ -169,17 +172,20 @@ def typed_of(one: Question) -> Any:
 
 
 def concerned(groups: Iterable[Group], problem: FieldError) -> Question | None:
-    """The question that a problem of the brief is about, or None."""
+    """Return the question that a validation error refers to, or None."""
     where = str(problem.where)
-    every = [one for group in groups for one in group.questions]
-    exact = next((one for one in every if one.path == where), None)
-    return exact or next((one for one in every if one.path.startswith((f"{where}.", f"{where}["))), None)
+    all_questions = [question for group in groups for question in group.questions]
+    exact = next((question for question in all_questions if question.path == where), None)
+    return exact or next(
+        (question for question in all_questions if question.path.startswith((f"{where}.", f"{where}["))), None
+    )
 
 
 def changed_rows(part: Mapping[str, Any], what: str, path: str) -> dict[str, Any]:
-    """*part* with a row more at the end (``add`` and the list), without one or with it a place earlier.
+    """Return a copy of *part* with a row appended (``add``), removed (``remove``) or moved up (``up``).
 
-    *path* of a row is ``facts[2]``, as are those of ``remove`` and ``up``. Anything else changes nothing.
+    *path* is that of the list for ``add``, and otherwise that of the row, such as ``facts[2]``. A path that
+    matches no row changes nothing.
     """
     changed = deepcopy(dict(part))
     if what == "add":

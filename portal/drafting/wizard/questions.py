@@ -1,4 +1,4 @@
-"""The questions of each step of the guided brief, in words. Pure."""
+"""The questions, labels and default answers for each step of the brief wizard."""
 
 from __future__ import annotations
 
@@ -52,16 +52,16 @@ DEMANDS: Final[Mapping[str, LazyMessage]] = {
 }
 GOVERNS: Final = "jurisdictions"
 OTHERS: Final = "others"
-"""The one list of jurisdictions is asked for in two questions: the one that governs, and the others."""
+"""The list of jurisdictions is split into two questions: the governing one and the others."""
 MOST: Final = 110
-"""Latin letters by which a passage is told from others; half as many are enough in Japanese."""
+"""Maximum length of a clause excerpt, in characters. Japanese excerpts are half as long."""
 USUAL: Final = ("stop-training", "filter-outputs", "written-confirmation")
-"""The demands that a letter begins with."""
+"""The default demands of a new brief."""
 
 
 @dataclass(frozen=True)
 class Asking:
-    """What the questions of a step are made from: ``part`` is what it holds so far."""
+    """A builder for a step's questions. ``part`` holds the step's current answers."""
 
     part: Mapping[str, Any]
     known: Known
@@ -69,7 +69,7 @@ class Asking:
     reader: str
 
     def rows(self, path: str, make: Callable[[str], Iterable[Question]], heading: LazyMessage) -> list[Group]:
-        """A group for each entry of the list at *path*; *heading* has a place for its number."""
+        """Return a group for each item of the list at *path*. *heading* has a placeholder for its number."""
         return [
             Group(msg(heading.msgid, n=n), tuple(make(f"{path}[{n}]")), f"{path}[{n}]")
             for n in range(1, len(at(self.part, path) or ()) + 1)
@@ -85,64 +85,70 @@ class Asking:
 def questions(
     step: Step, part: Mapping[str, Any] | None, known: Known, languages: tuple[str, ...], reader: str
 ) -> tuple[Group, ...]:
-    """The questions of *step*; *reader* is the language in which passages of the library are told apart."""
-    begun = part or first_answers(step, known, languages)
-    return tuple(_STEPS[step](Asking(begun, known, languages, reader)))
+    """Return the questions of *step*. *reader* is the language for clause excerpts and names."""
+    current = part or first_answers(step, known, languages)
+    return tuple(_STEPS[step](Asking(current, known, languages, reader)))
 
 
 def answers(step: Step, groups: Iterable[Group], typed: Mapping[str, Any]) -> dict[str, Any]:
-    """The part of the brief that the answers to *step* make; *typed* is by the questions' names."""
+    """Convert the submitted values, keyed by question name, to the step's part of the brief."""
     part = answered(groups, typed)
     if step is Step.law:
         pleaded = [part.get(GOVERNS), *part.pop(OTHERS, [])]
-        part["jurisdictions"] = list(dict.fromkeys(one for one in pleaded if one))
+        part["jurisdictions"] = list(dict.fromkeys(jurisdiction for jurisdiction in pleaded if jurisdiction))
     return part
 
 
 def first_answers(step: Step, known: Known, languages: tuple[str, ...]) -> dict[str, Any]:
-    """What stands in the fields of a step that nobody has answered."""
-    categories = list(dict.fromkeys(one.category for one in known.members if is_field(one.category)))
+    """Return the default answers for a step that has not been saved."""
+    categories = list(dict.fromkeys(member.category for member in known.members if is_field(member.category)))
     if step is Step.coalition and categories:
         return {
             "fields": {
-                language: listed([category_words(one).render(language) for one in categories], language)
+                language: listed(
+                    [category_words(category).render(language) for category in categories], language
+                )
                 for language in languages
             },
         }
     first: dict[Step, dict[str, Any]] = {
         Step.facts: {"facts": [{"basis": "observed"}]},
         Step.law: {"frames": ["opt-out"]},
-        Step.demands: {"demands": [{"clause": one} for one in USUAL]},
+        Step.demands: {"demands": [{"clause": clause_id} for clause_id in USUAL]},
         Step.tone: {"tone": "request", "languages": list(languages), "prevails": languages[0]},
     }
     return first.get(step, {})
 
 
-def _coalition(a: Asking) -> Iterable[Group]:
+def _coalition(builder: Asking) -> Iterable[Group]:
     yield Group(
         None,
         (
-            *a.texts(
+            *builder.texts(
                 "fields",
                 msg("Fields in which the members are active"),
                 hint=msg("The letter says: “… whose members are active in …”"),
             ),
-            a.one(
+            builder.one(
                 "coalition.categories",
                 Kind.yes,
                 msg("Say as well in which fields the members work that the letter names"),
             ),
         ),
     )
-    yield from a.rows("coalition.flagships", lambda row: _flagship(a, row), msg("Well-known member %(n)s"))
+    yield from builder.rows(
+        "coalition.flagships", lambda row: _flagship(builder, row), msg("Well-known member %(n)s")
+    )
 
 
-def _flagship(a: Asking, row: str) -> Iterable[Question]:
-    given = at(a.part, f"{row}.member")
-    options = {one.own_name: str(text_in(one.names, a.reader)) for one in a.known.members}
-    if given and given not in options:
-        options[given] = given
-    yield a.one(
+def _flagship(builder: Asking, row: str) -> Iterable[Question]:
+    selected = at(builder.part, f"{row}.member")
+    options = {
+        member.own_name: str(text_in(member.names, builder.reader)) for member in builder.known.members
+    }
+    if selected and selected not in options:
+        options[selected] = selected
+    yield builder.one(
         f"{row}.member",
         Kind.one,
         msg("Member"),
@@ -150,7 +156,7 @@ def _flagship(a: Asking, row: str) -> Iterable[Question]:
         needed=True,
         hint=msg("It is named only if it agrees to that when it signs."),
     )
-    yield a.one(
+    yield builder.one(
         f"{row}.works",
         Kind.lines,
         msg("Works that everybody knows, a title each line"),
@@ -158,23 +164,28 @@ def _flagship(a: Asking, row: str) -> Iterable[Question]:
     )
 
 
-def _addressee(a: Asking) -> Iterable[Group]:
+def _addressee(builder: Asking) -> Iterable[Group]:
     yield Group(
         None,
         (
-            *a.texts("delivery", msg("How it is delivered"), hint=msg("Such as: By courier and by e-mail")),
-            a.one(
+            *builder.texts(
+                "delivery", msg("How it is delivered"), hint=msg("Such as: By courier and by e-mail")
+            ),
+            builder.one(
                 "paper",
                 Kind.one,
                 msg("Paper"),
                 options=(("", msg("A4")), (Paper.letter, msg("US Letter"))),
                 hint=msg("The United States and Canada print on US Letter, all others on A4."),
             ),
-            a.one(
+            builder.one(
                 "addressee.language",
                 Kind.one,
                 msg("Language that the addressee reads"),
-                options=(("", msg("Not known")), *((one, FIELDS[one]) for one in LANGUAGES if one in FIELDS)),
+                options=(
+                    ("", msg("Not known")),
+                    *((language, FIELDS[language]) for language in LANGUAGES if language in FIELDS),
+                ),
                 hint=msg("The letter begins with the text in this language."),
             ),
         ),
@@ -182,43 +193,45 @@ def _addressee(a: Asking) -> Iterable[Group]:
     yield Group(
         msg("Agent for service, if there is one"),
         (
-            *a.texts("addressee.agent.names", msg("Name"), needed=False),
-            *a.texts(
+            *builder.texts("addressee.agent.names", msg("Name"), needed=False),
+            *builder.texts(
                 "addressee.agent.address", msg("Postal address, a line each"), kind=Kind.lines, needed=False
             ),
         ),
     )
 
 
-def _product(a: Asking) -> Iterable[Group]:
+def _product(builder: Asking) -> Iterable[Group]:
     yield Group(
         None,
         (
-            *a.texts("product.names", msg("Name of the product")),
-            *a.texts(
+            *builder.texts("product.names", msg("Name of the product")),
+            *builder.texts(
                 "product.kind",
                 msg("What it is"),
                 hint=msg("Such as: a service that generates video from text prompts"),
             ),
-            a.one("product.version", Kind.line, msg("Model or version, if known")),
-            a.one("product.launched", Kind.day, msg("Day of the release")),
-            a.one("product.url", Kind.line, msg("Web address")),
+            builder.one("product.version", Kind.line, msg("Model or version, if known")),
+            builder.one("product.launched", Kind.day, msg("Day of the release")),
+            builder.one("product.url", Kind.line, msg("Web address")),
         ),
     )
 
 
-def _facts(a: Asking) -> Iterable[Group]:
+def _facts(builder: Asking) -> Iterable[Group]:
     exhibits = tuple(
         (
-            str(one["number"]),
-            msg("%(n)s: %(title)s", n=one["number"], title=str(text_in(one["title"], a.reader))),
+            str(exhibit["number"]),
+            msg(
+                "%(n)s: %(title)s", n=exhibit["number"], title=str(text_in(exhibit["title"], builder.reader))
+            ),
         )
-        for one in a.known.exhibits
+        for exhibit in builder.known.exhibits
     )
 
     def fact(row: str) -> Iterable[Question]:
-        yield from a.texts(f"{row}.text", msg("What happened"), kind=Kind.text)
-        yield a.one(
+        yield from builder.texts(f"{row}.text", msg("What happened"), kind=Kind.text)
+        yield builder.one(
             f"{row}.basis",
             Kind.one,
             msg("How it is known"),
@@ -226,18 +239,24 @@ def _facts(a: Asking) -> Iterable[Group]:
             needed=True,
         )
         if exhibits:
-            yield a.one(f"{row}.exhibits", Kind.numbers, msg("Exhibits"), options=exhibits)
+            yield builder.one(f"{row}.exhibits", Kind.numbers, msg("Exhibits"), options=exhibits)
 
-    return a.rows("facts", fact, msg("Fact %(n)s"))
+    return builder.rows("facts", fact, msg("Fact %(n)s"))
 
 
-def _law(a: Asking) -> Iterable[Group]:
-    chosen = list(a.part.get("jurisdictions") or ())
-    laws: Options = tuple((one, LAWS[one]) for one in JURISDICTIONS)
-    fitting = [one for one in a.known.clauses if one.jurisdiction in {"any", *(chosen or JURISDICTIONS)}]
-    answered = {argument_of(one) for one in fitting if one.purpose is Purpose.frame}
-    arguments = sorted({*answered, *(a.part.get("frames") or ())})  # one that no longer fits can be taken out
-    extra = [one for one in fitting if one.optional and not one.id.startswith(PUBLIC)]
+def _law(builder: Asking) -> Iterable[Group]:
+    chosen = list(builder.part.get("jurisdictions") or ())
+    laws: Options = tuple((code, LAWS[code]) for code in JURISDICTIONS)
+    fitting = [
+        clause
+        for clause in builder.known.clauses
+        if clause.jurisdiction in {"any", *(chosen or JURISDICTIONS)}
+    ]
+    answered = {argument_of(clause) for clause in fitting if clause.purpose is Purpose.frame}
+    arguments = sorted(
+        {*answered, *(builder.part.get("frames") or ())}
+    )  # Keep inapplicable ones, to deselect.
+    extra = [clause for clause in fitting if clause.optional and not clause.id.startswith(PUBLIC)]
     yield Group(
         None,
         (
@@ -249,45 +268,48 @@ def _law(a: Asking) -> Iterable[Group]:
                 options=(("", CHOOSE), *laws),
             ),
             Question(OTHERS, Kind.many, msg("Other laws that it pleads as well"), chosen[1:], options=laws),
-            a.one(
+            builder.one(
                 "frames",
                 Kind.many,
                 msg("Arguments of the other side that the letter answers"),
-                options=tuple((one, _argument(one, a.known.clauses)) for one in arguments),
+                options=tuple((name, _argument(name, builder.known.clauses)) for name in arguments),
             ),
-            a.one(
+            builder.one(
                 "clauses",
                 Kind.many,
                 msg("Further passages, where they fit the case"),
-                options=tuple((one.id, _told_apart(one, a.reader)) for one in extra),
+                options=tuple((clause.id, _told_apart(clause, builder.reader)) for clause in extra),
             ),
         ),
     )
 
 
-def _demands(a: Asking) -> Iterable[Group]:
+def _demands(builder: Asking) -> Iterable[Group]:
     catalogue: Options = (
         ("", msg("In words of your own")),
         *(
-            (one.id, DEMANDS.get(one.id) or _excerpt(one, a.reader))
-            for one in sorted(a.known.clauses, key=lambda one: (one.order, one.id))
-            if one.purpose is Purpose.demand
+            (clause.id, DEMANDS.get(clause.id) or _excerpt(clause, builder.reader))
+            for clause in sorted(builder.known.clauses, key=lambda clause: (clause.order, clause.id))
+            if clause.purpose is Purpose.demand
         ),
     )
 
     def demand(row: str) -> Iterable[Question]:
-        chosen = next((one for one in a.known.clauses if one.id == at(a.part, f"{row}.clause")), None)
-        hint = chosen and msg("The letter says: %(words)s", words=_words(chosen, a.reader))
-        yield a.one(f"{row}.clause", Kind.one, msg("What is asked"), options=catalogue, hint=hint)
-        yield a.one(f"{row}.deadline", Kind.day, msg("Deadline, if it has one"))
-        yield from a.texts(
+        chosen = next(
+            (clause for clause in builder.known.clauses if clause.id == at(builder.part, f"{row}.clause")),
+            None,
+        )
+        hint = chosen and msg("The letter says: %(words)s", words=_words(chosen, builder.reader))
+        yield builder.one(f"{row}.clause", Kind.one, msg("What is asked"), options=catalogue, hint=hint)
+        yield builder.one(f"{row}.deadline", Kind.day, msg("Deadline, if it has one"))
+        yield from builder.texts(
             f"{row}.text", msg("In words of your own"), kind=Kind.text, needed=False, aside=chosen is not None
         )
 
-    yield from a.rows("demands", demand, msg("Demand %(n)s"))
+    yield from builder.rows("demands", demand, msg("Demand %(n)s"))
     yield Group(
         msg("Claims about single outputs"),
-        a.texts(
+        builder.texts(
             "channel",
             msg("Channel by which members send them"),
             needed=False,
@@ -299,20 +321,20 @@ def _demands(a: Asking) -> Iterable[Group]:
     )
 
 
-def _tone(a: Asking) -> Iterable[Group]:
-    known: Options = tuple((one, FIELDS.get(one, one)) for one in LANGUAGES)
+def _tone(builder: Asking) -> Iterable[Group]:
+    language_options: Options = tuple((language, FIELDS.get(language, language)) for language in LANGUAGES)
     yield Group(
         None,
         (
-            a.one(
+            builder.one(
                 "tone",
                 Kind.one,
                 msg("Tone"),
                 options=tuple(TONES.items()),
             ),
-            a.one("languages", Kind.many, msg("Languages of the letter"), options=known),
-            a.one("prevails", Kind.one, msg("Language that prevails"), options=known),
-            a.one(
+            builder.one("languages", Kind.many, msg("Languages of the letter"), options=language_options),
+            builder.one("prevails", Kind.one, msg("Language that prevails"), options=language_options),
+            builder.one(
                 "translation",
                 Kind.one,
                 msg("The other language"),
@@ -321,7 +343,7 @@ def _tone(a: Asking) -> Iterable[Group]:
                     (Translation.annex, msg("An annex: a translation for information")),
                 ),
             ),
-            a.one(
+            builder.one(
                 "publication",
                 Kind.one,
                 msg("What the public will see"),
@@ -332,27 +354,35 @@ def _tone(a: Asking) -> Iterable[Group]:
 
 
 def _words(clause: Clause, language: str) -> str:
-    """A passage without marks, and with dots where the letter's own facts stand."""
+    """Return a clause's text without markup and with ellipses for its placeholders."""
     return SLOT.sub("…", plain(str(text_in(clause.text, language))))
 
 
 def _excerpt(clause: Clause, language: str) -> str:
-    """The beginning of a passage, to tell it from others."""
+    """Return the start of a clause's text, enough to identify it."""
     words = _words(clause, language)
-    most = MOST // 2 if language == "ja" else MOST
-    return words if len(words) <= most else f"{words[:most].rpartition(' ')[0] or words[:most]}…"
+    max_length = MOST // 2 if language == "ja" else MOST
+    return (
+        words
+        if len(words) <= max_length
+        else f"{words[:max_length].rpartition(' ')[0] or words[:max_length]}…"
+    )
 
 
 def _argument(name: str, clauses: Iterable[Clause]) -> LazyMessage | str:
-    """An argument of the other side, and the law if the library answers it under one alone."""
-    laws = {one.jurisdiction for one in clauses if one.purpose is Purpose.frame and argument_of(one) == name}
+    """Return an argument's label, with the jurisdiction if the library rebuts it under only one."""
+    laws = {
+        clause.jurisdiction
+        for clause in clauses
+        if clause.purpose is Purpose.frame and argument_of(clause) == name
+    }
     words = ARGUMENTS.get(name, name)
     law = LAWS.get(next(iter(laws))) if len(laws) == 1 else None
     return words if law is None else msg("%(argument)s (%(law)s)", argument=words, law=law)
 
 
 def _told_apart(clause: Clause, language: str) -> LazyMessage | str:
-    """The beginning of a passage, behind the law that it pleads."""
+    """Return a clause's excerpt, prefixed with its jurisdiction."""
     words = _excerpt(clause, language)
     law = LAWS.get(clause.jurisdiction)
     return words if law is None else msg("%(law)s: %(words)s", law=law, words=words)
@@ -372,4 +402,4 @@ LISTS: Final[Mapping[Step, tuple[str, LazyMessage]]] = {
     Step.facts: ("facts", msg("Add a fact")),
     Step.demands: ("demands", msg("Add a demand")),
 }
-"""The steps with a list of entries alike: its path, and the words of the button that adds one."""
+"""The steps that have repeatable rows: the list's path and the label of the button that adds a row."""

@@ -1,4 +1,4 @@
-"""Use cases of the guided brief: answered step by step, kept as it goes, composed into a letter."""
+"""Load and save the steps of the brief wizard, and compose a letter from them."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ from portal.members import service as members
 
 
 class StaleStep(StaleDataError):
-    """Somebody saved the same step meanwhile; nothing is overwritten and both answers are at hand."""
+    """An edit conflict: another user saved the same step first. Their answers are attached."""
 
     def __init__(self, theirs: Saved) -> None:
         super().__init__(
@@ -53,7 +53,7 @@ class StaleStep(StaleDataError):
 
 @dataclass(frozen=True)
 class Saved:
-    """A step as it was left, in the brief's JSON; a save names the ``version`` it began from."""
+    """A step's saved answers, as part of the brief's JSON. ``version`` is used for optimistic locking."""
 
     answers: Mapping[str, Any]
     version: int
@@ -63,9 +63,10 @@ class Saved:
 
 @dataclass(frozen=True)
 class Guided:
-    """A campaign's guided brief: what each step holds, what is known, what lacks.
+    """The state of a campaign's brief wizard: saved steps, campaign data and validation errors.
 
-    ``version`` counts every save of any step, so that composing is of what was on the screen.
+    ``version`` increases whenever any step is saved, so that a letter is composed only from answers that the
+    user has seen.
     """
 
     saved: Mapping[Step, Saved]
@@ -75,7 +76,7 @@ class Guided:
 
     @property
     def parts(self) -> Parts:
-        return {step: one.answers for step, one in self.saved.items() if one.answers}
+        return {step: saved.answers for step, saved in self.saved.items() if saved.answers}
 
     @property
     def languages(self) -> tuple[str, ...]:
@@ -90,29 +91,29 @@ class Guided:
 
 
 def guided(session: Session, act: Actor, *, campaign_id: str) -> Guided:
-    """The campaign's guided brief as it stands. Raises `NotFound`."""
+    """Return the current state of the campaign's wizard, or raise `NotFound`."""
     require_permission(act, Permission.letter_create)
     campaign = campaigns.get(session, act, campaign_id)
     rows = session.scalars(sa.select(BriefPart).where(BriefPart.campaign_id == campaign_id))
     saved = {Step(row.step): Saved(row.answers, row.version, row.saved_at, row.saved_by_name) for row in rows}
-    known = Known(
+    context = Known(
         title=campaign.title,
         addressee=campaign.addressee,
-        exhibits=tuple(_exhibit(one) for one in evidence.exhibits(session, campaign_id)),
+        exhibits=tuple(_exhibit(exhibit) for exhibit in evidence.exhibits(session, campaign_id)),
         members=_members(session, campaign_id),
-        clauses=tuple(one for one in clauses_now(session) if usable(one, act.at.date()) is None),
+        clauses=tuple(clause for clause in clauses_now(session) if usable(clause, act.at.date()) is None),
     )
-    parts = {step: one.answers for step, one in saved.items() if one.answers}
-    return Guided(saved, known, lacking(parts, known), sum(one.version for one in saved.values()))
+    parts = {step: stored.answers for step, stored in saved.items() if stored.answers}
+    return Guided(saved, context, lacking(parts, context), sum(stored.version for stored in saved.values()))
 
 
 def save_step(
     session: Session, act: Actor, *, campaign_id: str, step: Step, answers: Mapping[str, Any], version: int
 ) -> None:
-    """Keep what a step was answered with, complete or not.
+    """Save a step's answers, even if they are incomplete.
 
-    *version* is the one that its page began from, 0 where there was none. Raises `StaleStep` where
-    the step was saved in between with other answers, `ValidationError` for more than a brief can hold.
+    *version* is the version that the page loaded, or 0 if there was none. Raises `StaleStepError` if
+    different answers were saved since, and `ValidationError` if the answers exceed the brief's size limit.
     """
     require_permission(act, Permission.letter_create)
     if len(canonical(answers)) > MAX_BYTES:
@@ -133,30 +134,32 @@ def save_step(
 def start_again(
     session: Session, act: Actor, *, campaign_id: str, brief: Mapping[str, Any], version: int
 ) -> None:
-    """Answer all steps as *brief* (its JSON) does; an empty one clears them.
+    """Replace all steps with the answers in *brief* (JSON). An empty brief clears them.
 
-    *version* is that of the whole guided brief as it was shown. Raises `StaleDataError` if a step was saved since.
+    *version* is the `WizardState.version` that the user saw. Raises `StaleDataError` if a step was saved
+    since.
     """
     require_permission(act, Permission.letter_create)
     campaigns.get(session, act, campaign_id)
     campaigns.lock_campaign(session, campaign_id)
-    known = _require_seen(session, act, campaign_id, version).known
-    parts = parts_of(from_json(brief).as_json(), known) if brief else {}
+    context = _require_seen(session, act, campaign_id, version).known
+    parts = parts_of(from_json(brief).as_json(), context) if brief else {}
     for step in Step:
         _keep(session, act, campaign_id, step, parts.get(step, {}))
 
 
 def preview(session: Session, act: Actor, *, campaign_id: str) -> Composition:
-    """The letter that the guided brief makes now. Raises `ValidationError` with all that keeps it from being one."""
+    """Compose a draft from the wizard without saving it. Raises `ValidationError` with all errors."""
     view = guided(session, act, campaign_id=campaign_id)
     names = members.association(session).names
     return compose(_brief(view), names, clauses_now(session), on=act.at.date())
 
 
 def compose_letter(session: Session, act: Actor, *, campaign_id: str, version: int) -> service.LetterView:
-    """A letter composed from the guided brief, which is empty afterwards; the letter keeps its brief.
+    """Create a letter from the wizard's answers, then clear them. The letter stores its own brief.
 
-    Raises `StaleDataError` if a step was saved after the page was loaded that showed *version*, and `ValidationError`.
+    Raises `StaleDataError` if a step was saved since *version*, and `ValidationError` if the brief is
+    invalid.
     """
     require_permission(act, Permission.letter_create)
     campaigns.get(session, act, campaign_id)
@@ -169,7 +172,7 @@ def compose_letter(session: Session, act: Actor, *, campaign_id: str, version: i
 
 
 def _brief(view: Guided) -> Any:
-    """The whole brief; a step that was never opened lacks, although its first answers may do."""
+    """Build the brief. Every step must have been saved, even if the brief would be valid without it."""
     unopened = [step for step in Step if step not in view.parts and step not in view.lacks]
     if unopened:
         raise ValidationError(
@@ -186,7 +189,7 @@ def _require_seen(session: Session, act: Actor, campaign_id: str, version: int) 
 
 
 def _keep(session: Session, act: Actor, campaign_id: str, step: Step, answers: Mapping[str, Any]) -> None:
-    """Write a step; who calls holds the campaign, so that two first saves do not meet."""
+    """Write a step. The caller must lock the campaign, so that concurrent first saves cannot race."""
     row = session.get(BriefPart, (campaign_id, step.value), populate_existing=True)
     if row is None:
         row = BriefPart(campaign_id=campaign_id, step=step.value, version=0)
@@ -196,24 +199,32 @@ def _keep(session: Session, act: Actor, campaign_id: str, step: Step, answers: M
     session.flush()
 
 
-def _exhibit(one: evidence.ExhibitView) -> dict[str, Any]:
-    """An exhibit of the evidence room as a brief has it."""
-    given = {
-        "number": one.number,
-        "title": dict(one.title),
-        "captured_at": one.captured_at.isoformat(),
-        "url": one.url,
-        "prompt": one.prompt,
-        "version": one.product,
-        "note": dict(one.note) or None,
-        "sha256": one.sha256,
+def _exhibit(exhibit: evidence.ExhibitView) -> dict[str, Any]:
+    """Convert an exhibit from the evidence package to the brief's JSON format."""
+    fields = {
+        "number": exhibit.number,
+        "title": dict(exhibit.title),
+        "captured_at": exhibit.captured_at.isoformat(),
+        "url": exhibit.url,
+        "prompt": exhibit.prompt,
+        "version": exhibit.product,
+        "note": dict(exhibit.note) or None,
+        "sha256": exhibit.sha256,
     }
-    return {key: value for key, value in given.items() if value}
+    return {key: value for key, value in fields.items() if value}
 
 
 def _members(session: Session, campaign_id: str) -> tuple[Member, ...]:
-    joined = [one.member_id for one in campaigns.participants(session, campaign_id) if one.state == "joined"]
+    joined = [
+        participant.member_id
+        for participant in campaigns.participants(session, campaign_id)
+        if participant.state == "joined"
+    ]
     return tuple(
-        Member(one.names, one.names.get(one.language) or next(iter(one.names.values())), one.category)
-        for one in members.roll_members(session, joined)
+        Member(
+            member.names,
+            member.names.get(member.language) or next(iter(member.names.values())),
+            member.category,
+        )
+        for member in members.roll_members(session, joined)
     )

@@ -1,7 +1,7 @@
-"""The guided brief: its steps, what is known already, and what still lacks. Pure.
+"""The steps of the brief wizard: assemble them into a brief, validate them, and split a brief into them.
 
-A step holds a part of the brief's JSON, complete or not. What the campaign knows (title, addressee,
-exhibits) is in no step: it is put in when the parts are made into one brief.
+Each step holds a possibly incomplete part of the brief's JSON. Campaign data (title, addressee, exhibits)
+belongs to no step and is added when the brief is assembled.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from portal.drafting.composition.brief import FORMAT, from_json
 from portal.drafting.composition.clauses import Clause
 
 Parts = Mapping["Step", Mapping[str, Any]]
-"""What each step holds; a step that nobody has answered yet is absent."""
+"""The answers by step. Unanswered steps are absent."""
 
 
 class Step(StrEnum):
-    """The pages of the guided brief, in their order; the value stands in the address."""
+    """The wizard's pages, in order. The value is used in the URL."""
 
     coalition = "coalition"
     addressee = "addressee"
@@ -41,7 +41,7 @@ KEYS: Final[Mapping[Step, tuple[str, ...]]] = {
     Step.demands: ("demands", "channel"),
     Step.tone: ("tone", "languages", "prevails", "translation", "publication"),
 }
-"""Which fields of the brief a step answers."""
+"""The fields of the brief that belong to each step."""
 
 TITLES: Final[Mapping[Step, LazyMessage]] = {
     Step.coalition: msg("The coalition"),
@@ -64,12 +64,12 @@ ASKED: Final[Mapping[Step, LazyMessage]] = {
     Step.tone: msg("Choose how the letter speaks, in which languages, and what the public will see."),
 }
 EXAMPLES: Final[Mapping[str, str]] = {"jp": "brief.toml", "eu": "eu.toml", "uk": "uk.toml", "us": "us.toml"}
-"""For each jurisdiction the brief that ships as its example, in ``portal/rehearsal/example``."""
+"""The example brief for each jurisdiction, in ``portal/rehearsal/example``."""
 
 
 @dataclass(frozen=True)
 class Member:
-    """A member that takes part: its names, the one in its own language, its category."""
+    """A participating member: its names by language, its name in its own language, and its category."""
 
     names: Mapping[str, str]
     own_name: str
@@ -78,7 +78,7 @@ class Member:
 
 @dataclass(frozen=True)
 class Known:
-    """What need not be typed: JSON as in a brief, the members that take part, the clauses of the day."""
+    """Data that need not be entered: campaign fields in the brief's format, members and usable clauses."""
 
     title: Mapping[str, str]
     addressee: Mapping[str, Any]
@@ -88,23 +88,23 @@ class Known:
 
 
 def languages_of(parts: Parts) -> tuple[str, ...]:
-    """The letter's languages: that of the addressee first, else as they were chosen; at first all."""
+    """Return the chosen languages (by default all), with the addressee's language first."""
     chosen = parts.get(Step.tone, {}).get("languages") or list(LANGUAGES)
     reads = (parts.get(Step.addressee, {}).get("addressee") or {}).get("language")
-    return tuple(sorted(chosen, key=lambda one: one != reads))
+    return tuple(sorted(chosen, key=lambda language: language != reads))
 
 
 def assembled(parts: Parts, known: Known) -> dict[str, Any]:
-    """The brief's JSON, complete or not, of all steps and of what is known."""
+    """Combine all steps and the campaign data into the brief's JSON, which may be incomplete."""
     languages = languages_of(parts)
     value: dict[str, Any] = {"format": FORMAT}
     for part in parts.values():
         value |= _only(part, languages)
     value["languages"] = list(languages)
     value["title"] = _in_all(known.title, languages)
-    own = value.get("addressee") or {}
+    entered = value.get("addressee") or {}
     value["addressee"] = {
-        **{key: own[key] for key in ("agent", "language") if own.get(key)},
+        **{key: entered[key] for key in ("agent", "language") if entered.get(key)},
         "names": _in_all(known.addressee["names"], languages),
         **{
             key: _in_all(known.addressee[key], languages)
@@ -128,29 +128,29 @@ def assembled(parts: Parts, known: Known) -> dict[str, Any]:
 
 
 def lacking(parts: Parts, known: Known) -> dict[Step, tuple[FieldError, ...]]:
-    """What keeps the brief from being whole, by step; a step that is not there lacks nothing."""
+    """Return the brief's validation errors by step. Steps without errors are absent."""
     try:
         from_json(assembled(parts, known))
     except ValidationError as error:
-        found: dict[Step, tuple[FieldError, ...]] = {}
+        errors: dict[Step, tuple[FieldError, ...]] = {}
         for problem in error.problems:
             step = step_of(problem)
             if step is not None:
-                found[step] = (*found.get(step, ()), problem)
-        return found
+                errors[step] = (*errors.get(step, ()), problem)
+        return errors
     return {}
 
 
 def step_of(problem: FieldError) -> Step | None:
-    """The step in which a problem of the brief is mended; None for one of the letter as a whole."""
+    """Return the step in which to fix an error, or None if it concerns the letter as a whole."""
     first = str(problem.where).partition(".")[0].partition("[")[0]
     return next((step for step, keys in KEYS.items() if first in keys), None)
 
 
 def parts_of(brief: Mapping[str, Any], known: Known) -> dict[Step, dict[str, Any]]:
-    """The steps as an earlier brief answers them; what the campaign knows itself is left to it.
+    """Split an existing brief into steps, omitting the fields that the campaign supplies.
 
-    Of the well-known members those stay that take part here.
+    Flagship members are kept only if they participate in this campaign.
     """
     parts = {
         step: {key: brief[key] for key in keys if key in brief and key != "exhibits"}
@@ -158,11 +158,13 @@ def parts_of(brief: Mapping[str, Any], known: Known) -> dict[Step, dict[str, Any
     }
     if "jurisdiction" in parts[Step.law]:
         parts[Step.law]["jurisdictions"] = [parts[Step.law].pop("jurisdiction")]
-    here = {name for member in known.members for name in member.names.values()}
+    member_names = {name for member in known.members for name in member.names.values()}
     coalition = parts[Step.coalition].get("coalition") or {}
     parts[Step.coalition]["coalition"] = {
         **coalition,
-        "flagships": [one for one in coalition.get("flagships", ()) if one["member"] in here],
+        "flagships": [
+            flagship for flagship in coalition.get("flagships", ()) if flagship["member"] in member_names
+        ],
     }
     addressee = parts[Step.addressee].get("addressee") or {}
     parts[Step.addressee]["addressee"] = {
@@ -172,30 +174,30 @@ def parts_of(brief: Mapping[str, Any], known: Known) -> dict[Step, dict[str, Any
 
 
 def with_other_languages(new: Any, old: Any, asked: tuple[str, ...]) -> Any:
-    """*new* with the texts of *old* in languages that were not asked for: they may be wanted again."""
+    """Return *new* plus the texts of *old* in languages outside *asked*, in case they are enabled again."""
     if isinstance(new, Mapping) and isinstance(old, Mapping):
-        kept = {key: one for key, one in old.items() if key in LANGUAGES and key not in asked}
+        retained = {key: item for key, item in old.items() if key in LANGUAGES and key not in asked}
         return {
-            **{key: with_other_languages(one, old.get(key), asked) for key, one in new.items()},
-            **{key: one for key, one in kept.items() if key not in new},
+            **{key: with_other_languages(item, old.get(key), asked) for key, item in new.items()},
+            **{key: item for key, item in retained.items() if key not in new},
         }
     if isinstance(new, list) and isinstance(old, list):
         olds = [*old, *([None] * len(new))]
-        return [with_other_languages(one, olds[n], asked) for n, one in enumerate(new)]
+        return [with_other_languages(item, olds[n], asked) for n, item in enumerate(new)]
     return new
 
 
 def _only(value: Any, languages: tuple[str, ...]) -> Any:
-    """*value* without what it says in languages that the letter does not have."""
+    """Recursively remove texts in languages other than *languages*."""
     if isinstance(value, Mapping):
         return {
-            key: _only(one, languages)
-            for key, one in value.items()
+            key: _only(item, languages)
+            for key, item in value.items()
             if key not in LANGUAGES or key in languages
         }
-    return [_only(one, languages) for one in value] if isinstance(value, list) else value
+    return [_only(item, languages) for item in value] if isinstance(value, list) else value
 
 
 def _in_all(texts: Mapping[str, str], languages: tuple[str, ...]) -> dict[str, str]:
-    """A text that is known in some languages, in all: a name is one also where nobody has written it anew."""
+    """Return a text for each of *languages*, using another language where there is no translation."""
     return {language: str(text_in(texts, language)) for language in languages}
