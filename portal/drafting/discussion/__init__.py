@@ -1,1 +1,1 @@
-"""Comments and proposals."""
+"""Comments and proposals on a letter's revisions."""

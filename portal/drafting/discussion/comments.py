@@ -1,4 +1,4 @@
-"""Comments on passages of a letter: written, answered, shown or kept, resolved, withdrawn, followed."""
+"""Comment threads on a letter's passages: write, reply, moderate, resolve, withdraw and list."""
 
 from __future__ import annotations
 
@@ -59,10 +59,11 @@ __all__ = [
 
 @dataclass(frozen=True)
 class CommentView:
-    """One comment as its reader may see it.
+    """A comment, limited to what the reader may see.
 
-    ``is_held``: counsel has not cleared it, and only its author and staff see it; ``held_reason`` is why it
-    was refused, if it was. A withdrawn comment's ``text`` is empty to everybody but its author and staff.
+    ``is_held`` means that counsel has not cleared it, so only its author and staff see it; ``held_reason`` is
+    the reason if counsel refused it. The ``text`` of a withdrawn comment is empty except for its author and
+    staff.
     """
 
     id: str
@@ -80,11 +81,11 @@ class CommentView:
 
 @dataclass(frozen=True)
 class ThreadView:
-    """Comments that answer each other, at a passage.
+    """A comment on a passage, and its replies.
 
-    ``place`` is where the passage stands in the revision that is read, None once it is gone; ``passage`` is
-    its source as it was when the thread began, on revision ``revision_number``, under ``heading``, and
-    ``quote`` the words of it that are meant (empty: all). ``id`` is the first comment's that the reader may
+    ``place`` is the passage's location in the revision being viewed, or None if it was deleted. ``passage``
+    and ``heading`` are from revision ``revision_number``, on which the thread was started. ``quote`` is the
+    part commented on, or empty for the whole passage. ``id`` is that of the first comment that the reader may
     see.
     """
 
@@ -101,32 +102,34 @@ class ThreadView:
 
     @property
     def is_open(self) -> bool:
-        """Whether something is still to be done about it."""
-        return not self.is_resolved and any(one.withdrawn_at is None for one in self.comments)
+        """Whether the thread is unresolved and has a comment that is not withdrawn."""
+        return not self.is_resolved and any(item.withdrawn_at is None for item in self.comments)
 
     @property
     def is_held(self) -> bool:
-        """Whether counsel has not cleared something in it."""
-        return any(one.is_held for one in self.comments)
+        """Whether any comment is held for counsel or was refused."""
+        return any(item.is_held for item in self.comments)
 
     @property
     def is_waiting(self) -> bool:
-        """Whether staff have to say if participants may read something in it."""
-        return any(one.sharing is Sharing.waiting and one.withdrawn_at is None for one in self.comments)
+        """Whether any comment awaits moderation."""
+        return any(item.sharing is Sharing.waiting and item.withdrawn_at is None for item in self.comments)
 
     @property
     def to_answer(self) -> str:
-        """The comment that an answer is given to: the last one that is no note within the secretariat."""
-        spoken = [one for one in self.comments if not (one.author.is_staff and one.sharing is Sharing.staff)]
-        return (spoken or self.comments)[-1].id
+        """The id of the comment to reply to: the last one that is not an internal staff note."""
+        addressed = [
+            item for item in self.comments if not (item.author.is_staff and item.sharing is Sharing.staff)
+        ]
+        return (addressed or self.comments)[-1].id
 
     @property
     def authors(self) -> tuple[Author, ...]:
-        """Whose its comments are."""
-        return tuple(one.author for one in self.comments)
+        """The author of each comment."""
+        return tuple(item.author for item in self.comments)
 
 
-# --- writing --------------------------------------------------------------------------------------
+# --- Writing ---
 
 
 def comment(
@@ -141,20 +144,20 @@ def comment(
     audience: Audience,
     answers: str | None = None,
 ) -> CommentView:
-    """Say something about the passage at *place*, or about the words *quote* of it.
+    """Comment on the passage at *place*, or on the words *quote* within it.
 
-    An answer stands where the comment stands that it *answers*; place and quote are those of its thread.
-    Raises `ValidationError`, and `NotFound` where there is no such passage or comment.
+    If *answers* is given, the comment is a reply and inherits its parent's revision, language, location and
+    quote. Raises `ValidationError`, or `NotFound` if the passage or parent does not exist.
     """
     require_permission(act, Permission.comment_write)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
     service.require_alive(letter)
-    how = rules(session, act, campaign_id=letter.campaign_id)
-    asked = _answered(session, act, letter, how, answers)
-    if asked is not None:
-        revision = service.revision_of(session, asked.revision_id)
-        language, place, quote = asked.language, (asked.section_id, asked.block_id), asked.quote
+    settings = rules(session, act, campaign_id=letter.campaign_id)
+    parent = _answered(session, act, letter, settings, answers)
+    if parent is not None:
+        revision = service.revision_of(session, parent.revision_id)
+        language, place, quote = parent.language, (parent.section_id, parent.block_id), parent.quote
     _check_quote(quote, passage(revision.document, language, place).source)
     row = Comment(
         id=new_id(),
@@ -163,7 +166,7 @@ def comment(
         text=words(text, "text"),
         state=ThreadState.open,
         settled_by_name="",
-        **common(act, revision=revision, language=language, place=place, audience=audience, how=how),
+        **common(act, revision=revision, language=language, place=place, audience=audience, how=settings),
     )
     session.add(row)
     session.flush()
@@ -171,27 +174,27 @@ def comment(
     log.append(session, act, "drafting:comment:written", row.id, payload)
     hold(session, act, row, letter=letter, text=row.text, language=act.language)
     held = held_of(session, [row.id])
-    if asked is not None:
-        _reopen(session, act, asked)
+    if parent is not None:
+        _reopen(session, act, parent)
         if row.sharing is Sharing.shared and act.is_staff and not held:
-            tell(session, act, asked, template="drafting/answered", about=row.id, letter=letter, context={})
-    return _comment(act, row, authors(session, act, [row], how)[row.id], held)
+            tell(session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={})
+    return _comment(act, row, authors(session, act, [row], settings)[row.id], held)
 
 
 def answer(session: Session, act: Actor, *, comment_id: str, text: str, audience: Audience) -> CommentView:
-    """Answer a comment; read by nobody who may not read that comment."""
+    """Reply to a comment. Other members can read the reply only if they can read that comment."""
     require_permission(act, Permission.comment_write)
-    asked = session.get(Comment, comment_id)
-    if asked is None:
+    parent = session.get(Comment, comment_id)
+    if parent is None:
         raise NotFound
     return comment(
         session,
         act,
-        revision_id=asked.revision_id,
-        language=asked.language,
-        quote=asked.quote,
+        revision_id=parent.revision_id,
+        language=parent.language,
+        quote=parent.quote,
         text=text,
-        place=(asked.section_id, asked.block_id),
+        place=(parent.section_id, parent.block_id),
         audience=audience,
         answers=comment_id,
     )
@@ -200,23 +203,23 @@ def answer(session: Session, act: Actor, *, comment_id: str, text: str, audience
 def _answered(
     session: Session, act: Actor, letter: LetterView, how: Rules, answers: str | None
 ) -> Comment | None:
-    """The comment that is answered, if the act may read it."""
+    """Return the parent comment, if any. Raises `NotFound` unless the actor may read it."""
     if answers is None:
         return None
-    found = next((row for row in visible(session, act, Comment, letter, how)[0] if row.id == answers), None)
-    if found is None:
+    parent = next((row for row in visible(session, act, Comment, letter, how)[0] if row.id == answers), None)
+    if parent is None:
         raise NotFound
-    return found
+    return parent
 
 
 def _check_quote(quote: str, source: str) -> None:
-    """The words meant stand in the passage, as it is written or as it is read."""
-    if quote not in source and not any(quote in one.text for one in markup.spans(source)):
+    """Raise `ValidationError` unless *quote* occurs in the passage's source or displayed text."""
+    if quote not in source and not any(quote in span.text for span in markup.spans(source)):
         raise ValidationError([FieldError("quote", msg("These words do not stand in the passage."))])
 
 
 def withdraw(session: Session, act: Actor, *, comment_id: str) -> None:
-    """Take an own comment back; that there was one is still shown. Saying it again changes nothing."""
+    """Withdraw one of the actor's member's comments, leaving a placeholder. Idempotent."""
     require_permission(act, Permission.comment_write)
     row, _letter = lock(session, act, Comment, comment_id)
     if row.member_id != act.member_id:
@@ -226,13 +229,13 @@ def withdraw(session: Session, act: Actor, *, comment_id: str) -> None:
         log.append(session, act, "drafting:comment:withdrawn", row.id, {})
 
 
-# --- staff ----------------------------------------------------------------------------------------
+# --- Moderation and thread state ---
 
 
 def moderate(session: Session, act: Actor, *, comment_id: str, let: bool, reason: str = "") -> None:
-    """Let the participants read what was written for them, or keep it to the secretariat with a *reason*.
+    """Share a comment with the participants, or withhold it with a *reason*.
 
-    Raises `Conflict` for a comment that was written for the secretariat only.
+    Raises `Conflict` if the comment was addressed only to the secretariat.
     """
     require_permission(act, Permission.comment_moderate)
     row, letter = lock(session, act, Comment, comment_id)
@@ -240,17 +243,17 @@ def moderate(session: Session, act: Actor, *, comment_id: str, let: bool, reason
 
 
 def resolve(session: Session, act: Actor, *, comment_id: str) -> None:
-    """Nothing is left to do about the thread of this comment."""
+    """Resolve the thread that contains the comment."""
     _settle(session, act, comment_id, ThreadState.resolved)
 
 
 def reopen(session: Session, act: Actor, *, comment_id: str) -> None:
-    """Something is to be done about the thread again."""
+    """Reopen the thread that contains the comment."""
     _settle(session, act, comment_id, ThreadState.open)
 
 
 def _settle(session: Session, act: Actor, comment_id: str, state: ThreadState) -> None:
-    """Staff settle every thread, a member those it began."""
+    """Set a thread's state. Staff may change any thread, and a member only those that it started."""
     require_permission(act, Permission.comment_write)
     row, _letter = lock(session, act, Comment, comment_id)
     row = _first(session, row)
@@ -259,9 +262,9 @@ def _settle(session: Session, act: Actor, comment_id: str, state: ThreadState) -
     _move(session, act, row, state)
 
 
-def _reopen(session: Session, act: Actor, asked: Comment) -> None:
-    """An answer that a member gives to a resolved thread opens it again: or nobody would see it."""
-    first = _first(session, asked)
+def _reopen(session: Session, act: Actor, parent: Comment) -> None:
+    """Reopen a resolved thread when a member replies, so that the reply is not overlooked."""
+    first = _first(session, parent)
     if first.state is ThreadState.resolved and not act.is_staff:
         _move(session, act, first, ThreadState.open)
 
@@ -274,48 +277,48 @@ def _move(session: Session, act: Actor, row: Comment, state: ThreadState) -> Non
 
 
 def _first(session: Session, row: Comment) -> Comment:
-    """The comment that begins the thread."""
+    """Return the first comment of the thread."""
     while row.answers is not None:
         row = session.get_one(Comment, row.answers)
     return row
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def threads(session: Session, act: Actor, *, revision_id: str) -> tuple[ThreadView, ...]:
-    """The threads begun on this revision or an earlier one, as far as the act may read them, oldest first."""
+    """Return the threads on this and earlier revisions that the actor may read, oldest first."""
     require_permission(act, Permission.comment_read)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
-    how = rules(session, act, campaign_id=letter.campaign_id)
-    rows, held = visible(session, act, Comment, letter, how)
-    known = authors(session, act, rows, how)
+    settings = rules(session, act, campaign_id=letter.campaign_id)
+    rows, held = visible(session, act, Comment, letter, settings)
+    authors_by_id = authors(session, act, rows, settings)
     passages = Passages(session, letter, revision)
-    together: dict[str, list[Comment]] = defaultdict(list)
+    rows_by_thread: dict[str, list[Comment]] = defaultdict(list)
     for row in rows:
-        together[_first(session, row).id].append(row)
+        rows_by_thread[_first(session, row).id].append(row)
     return tuple(
         _thread(
             session,
             passages,
-            some[0],
-            tuple(_comment(act, row, known[row.id], held) for row in some),
+            thread_rows[0],
+            tuple(_comment(act, row, authors_by_id[row.id], held) for row in thread_rows),
         )
-        for some in together.values()
-        if passages.has(some[0])
+        for thread_rows in rows_by_thread.values()
+        if passages.has(thread_rows[0])
     )
 
 
 def answered(session: Session, act: Actor, *, letter_id: str) -> int:
-    """How many open threads of the acting member end with an answer of staff."""
+    """Count the open threads of the actor's member whose last comment is a staff reply."""
     require_permission(act, Permission.comment_read)
     letter = service.letter(session, act, letter_id=letter_id)
     if not _has_open(session, letter_id, act.member_id):
         return 0
-    how = rules(session, act, campaign_id=letter.campaign_id)
+    settings = rules(session, act, campaign_id=letter.campaign_id)
     last: dict[str, Comment] = {}
-    for row in visible(session, act, Comment, letter, how)[0]:
+    for row in visible(session, act, Comment, letter, settings)[0]:
         last[_first(session, row).id] = row
     firsts = {key: session.get_one(Comment, key) for key in last}
     return sum(
@@ -326,20 +329,20 @@ def answered(session: Session, act: Actor, *, letter_id: str) -> int:
 
 @db.prepared
 def _has_open(letter_id: str, member_id: str | None) -> sa.Executable:
-    own = Comment.letter_id == letter_id, Comment.member_id.is_not_distinct_from(member_id)
-    return sa.select(Comment.id).where(*own, Comment.state == ThreadState.open).limit(1)
+    conditions = Comment.letter_id == letter_id, Comment.member_id.is_not_distinct_from(member_id)
+    return sa.select(Comment.id).where(*conditions, Comment.state == ThreadState.open).limit(1)
 
 
 def _thread(
     session: Session, passages: Passages, row: Comment, comments: tuple[CommentView, ...]
 ) -> ThreadView:
-    was = passages.then(row)
+    original = passages.then(row)
     return ThreadView(
         id=row.id,
         language=row.language,
         place=passages.now(row),
-        heading=was.heading,
-        passage=was.source,
+        heading=original.heading,
+        passage=original.source,
         quote=row.quote,
         revision_id=row.revision_id,
         revision_number=passages.numbers[row.revision_id],
@@ -349,16 +352,16 @@ def _thread(
 
 
 def _comment(act: Actor, row: Comment, author: Author, held: Mapping[str, str]) -> CommentView:
-    is_told = reads_all(act) or author.is_mine
+    is_privileged = reads_all(act) or author.is_mine
     return CommentView(
         id=row.id,
         answers=row.answers,
         author=author,
         written_at=row.written_at,
-        text=row.text if row.withdrawn_at is None or is_told else "",
+        text=row.text if row.withdrawn_at is None or is_privileged else "",
         audience=row.audience,
         sharing=row.sharing,
-        sharing_reason=row.sharing_reason if is_told else "",
+        sharing_reason=row.sharing_reason if is_privileged else "",
         is_held=row.id in held,
         held_reason=held.get(row.id, ""),
         withdrawn_at=row.withdrawn_at,

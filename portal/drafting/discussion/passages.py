@@ -1,4 +1,4 @@
-"""Passages of a letter's revisions: what stood there, and where that stands in another revision."""
+"""Look up the passage that a comment or proposal refers to, and track it across revisions."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from portal.drafting.text.plain_text import ParsedText
 
 @dataclass(frozen=True)
 class Passage:
-    """The source of a passage and the heading of its section (the subject has none)."""
+    """A passage's source and the heading of its section, which is empty for the subject."""
 
     heading: str
     source: str
 
 
 def text_of(document: Document, language: str) -> ParsedText:
-    """One language of a document. Raises `NotFound`."""
+    """Return one language of a document, or raise `NotFound`."""
     if language not in document.languages:
         raise NotFound
     return ParsedText(document.subject[language], document.sections[language])
 
 
 def passage(document: Document, language: str, place: Place) -> Passage:
-    """What stands at a place of a document. Raises `NotFound`."""
+    """Return the passage at *place*, or raise `NotFound`."""
     text = text_of(document, language)
     source = source_at(text, place)
     if source is None:
@@ -41,34 +41,36 @@ def passage(document: Document, language: str, place: Place) -> Passage:
 
 
 class Passages:
-    """Where the comments and proposals of a letter stand in one revision of it."""
+    """A cache that locates a letter's comments and proposals in one of its revisions."""
 
     def __init__(self, session: Session, letter: LetterView, revision: RevisionView) -> None:
-        self.numbers = {one.id: one.number for one in letter.revisions}
+        self.numbers = {summary.id: summary.number for summary in letter.revisions}
         self._session, self._revision = session, revision
-        self._ids = [one.id for one in reversed(letter.revisions) if one.number <= revision.number]
+        self._ids = [
+            summary.id for summary in reversed(letter.revisions) if summary.number <= revision.number
+        ]
         self._documents = {revision.id: revision.document}
         self._now: dict[tuple[str, str, Place], Place | None] = {}
 
     def has(self, row: Comment | Proposal) -> bool:
-        """Whether it speaks of this revision or an earlier one."""
+        """Return True if *row* refers to this revision or an earlier one."""
         return row.revision_id in self._ids
 
     def then(self, row: Comment | Proposal) -> Passage:
-        """What stood there."""
+        """Return the passage as it was in the revision that *row* refers to."""
         return passage(self._document(row.revision_id), row.language, (row.section_id, row.block_id))
 
     def text(self, row: Comment | Proposal) -> ParsedText:
-        """The whole text that it speaks of."""
+        """Return the full text that *row* refers to, in its language."""
         return text_of(self._document(row.revision_id), row.language)
 
     def now(self, row: Comment | Proposal) -> Place | None:
-        """Where it stands in this revision; None once it is gone."""
+        """Return the passage's location in this revision, or None if it was deleted."""
         place = (row.section_id, row.block_id)
         key = (row.revision_id, row.language, place)
         if key not in self._now:
             between = self._ids[self._ids.index(row.revision_id) :]
-            texts = [self._document(one).sections[row.language] for one in between]
+            texts = [self._document(revision_id).sections[row.language] for revision_id in between]
             self._now[key] = followed(place, texts)
         return self._now[key]
 

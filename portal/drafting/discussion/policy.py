@@ -1,4 +1,4 @@
-"""What comments and proposals share: the campaign's rules, whose it is, who reads it, who is told."""
+"""Logic shared by comments and proposals: settings, authorship, access, moderation and notifications."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ from portal.members import service as members
 from portal.notifications import outbox
 
 MAX_WORDS = 4_000
-"""Characters of a comment or of a reason."""
+"""Maximum length of a comment or reason, in characters."""
 
 Row = TypeVar("Row", Comment, Proposal)
 
 
 @dataclass(frozen=True)
 class Rules:
-    """How a campaign's participants discuss its drafts; ``named``: they are told who wrote what."""
+    """A campaign's discussion settings. If ``named``, participants see which member wrote what."""
 
     shared: SharedWhen = SharedWhen.nobody
     named: bool = False
@@ -53,10 +53,10 @@ class Rules:
 
 @dataclass(frozen=True)
 class Author:
-    """Whose a comment or proposal is, as far as the reader may know.
+    """The author of a comment or proposal, limited to what the reader may know.
 
-    ``member`` has the member's names by language; None: the association's, or not told. ``person`` is empty
-    to other members.
+    ``member`` holds the member's names by language, or None if the author is the association or is not
+    disclosed. ``person`` is always empty for other members.
     """
 
     is_mine: bool
@@ -66,11 +66,11 @@ class Author:
     person: str
 
 
-# --- the campaign's rules -------------------------------------------------------------------------
+# --- Campaign settings ---
 
 
 def rules(session: Session, act: Actor, *, campaign_id: str) -> Rules:
-    """How this campaign's drafts are discussed."""
+    """Return the campaign's discussion settings."""
     require_permission(act, Permission.comment_read)
     campaigns.get(session, act, campaign_id)
     row = db.row(session, Discussion, campaign_id)
@@ -78,7 +78,7 @@ def rules(session: Session, act: Actor, *, campaign_id: str) -> Rules:
 
 
 def set_rules(session: Session, act: Actor, *, campaign_id: str, shared: SharedWhen, named: bool) -> Rules:
-    """Say who reads what members write; it holds at once, also for what was written before."""
+    """Change who can read members' contributions. This applies immediately, also to existing ones."""
     require_permission(act, Permission.comment_moderate)
     campaigns.lock_campaign(session, campaign_id)
     row = session.get(Discussion, campaign_id)
@@ -92,13 +92,13 @@ def set_rules(session: Session, act: Actor, *, campaign_id: str, shared: SharedW
     return Rules(shared, named)
 
 
-# --- what is written ------------------------------------------------------------------------------
+# --- Writing ---
 
 
 def words(text: str, field: str, *, may_be_empty: bool = False) -> str:
-    """*text* as it is kept, its line ends made one. Raises `ValidationError` at *field*."""
+    """Strip *text*, normalize its line endings and validate it. Raises `ValidationError` for *field*."""
     text = text.replace("\r\n", "\n").replace("\r", "\n").strip()
-    found = unprintable(text.replace("\n", " ").replace("\t", " "))
+    code_point = unprintable(text.replace("\n", " ").replace("\t", " "))
     sentence = None
     if not text and not may_be_empty:
         sentence = msg("It is empty.")
@@ -106,8 +106,8 @@ def words(text: str, field: str, *, may_be_empty: bool = False) -> str:
         sentence = msg(
             "It has %(have)s characters; at most %(most)s are possible.", have=len(text), most=MAX_WORDS
         )
-    elif found is not None:
-        sentence = msg("It has an invisible or control character (%(code)s); remove it.", code=found)
+    elif code_point is not None:
+        sentence = msg("It has an invisible or control character (%(code)s); remove it.", code=code_point)
     if sentence is not None:
         raise ValidationError([FieldError(field, sentence)])
     return text
@@ -116,7 +116,10 @@ def words(text: str, field: str, *, may_be_empty: bool = False) -> str:
 def common(
     act: Actor, *, revision: RevisionView, language: str, place: Place, audience: Audience, how: Rules
 ) -> dict[str, Any]:
-    """The columns that both have. Raises `ValidationError` for an audience that the campaign does not allow."""
+    """Return the column values common to a new comment and a new proposal.
+
+    Raises `ValidationError` if the campaign does not allow *audience*.
+    """
     return {
         "letter_id": revision.letter_id,
         "revision_id": revision.id,
@@ -133,13 +136,14 @@ def common(
     }
 
 
-# --- who reads it ---------------------------------------------------------------------------------
+# --- Access and moderation ---
 
 
 def reads_all(act: Actor) -> bool:
-    """Whether the act is of the secretariat, for which members write, or of the auditor, who reads all.
+    """Return True for the secretariat and the auditor, who can read every contribution.
 
-    Officers are mostly executives of members, competitors of who writes: they read what participants do.
+    Officers are mostly executives of members, and so competitors of the authors. They have the same access as
+    participants.
     """
     return act.is_staff and (act.may(Permission.comment_moderate) or Role.auditor in act.roles)
 
@@ -147,9 +151,10 @@ def reads_all(act: Actor) -> bool:
 def visible(
     session: Session, act: Actor, model: type[Row], letter: LetterView, how: Rules
 ) -> tuple[tuple[Row, ...], dict[str, str]]:
-    """The letter's comments or proposals that the act may read, oldest first, and which wait for counsel.
+    """Return the letter's comments or proposals that the actor may read, oldest first, and the holds.
 
-    Every way to read one goes through here.
+    The holds are as returned by `load_uncleared_holds`. Every read of a contribution must go through this
+    function.
     """
     rows = tuple(session.scalars(sa.select(model).where(model.letter_id == letter.id).order_by(model.id)))
     held = held_of(session, [row.id for row in rows])
@@ -159,12 +164,12 @@ def visible(
         Written(row.id, getattr(row, "answers", None), row.member_id, row.sharing, row.id in held)
         for row in rows
     ]
-    may = readable(written, act.member_id or "", how.shared)
-    return tuple(row for row in rows if row.id in may), held
+    readable_ids = readable(written, act.member_id or "", how.shared)
+    return tuple(row for row in rows if row.id in readable_ids), held
 
 
 def to_do(session: Session, act: Actor, *, letter_id: str) -> int:
-    """How many comments of members are open and how many proposals undecided, together; for staff."""
+    """Return the number of members' open threads plus open proposals. Requires moderation permission."""
     require_permission(act, Permission.comment_moderate)
     return sum(_open(session, letter_id)[0])
 
@@ -180,21 +185,24 @@ def _open(letter_id: str) -> sa.Executable:
     )
     proposals = sa.and_(Proposal.state == ProposalState.open, Proposal.letter_id == letter_id)
     return sa.select(
-        *(sa.select(sa.func.count()).where(one).scalar_subquery() for one in (comments, proposals))
+        *(
+            sa.select(sa.func.count()).where(condition).scalar_subquery()
+            for condition in (comments, proposals)
+        )
     )
 
 
 def held_of(session: Session, ids: Sequence[str]) -> dict[str, str]:
-    """Which of these comments and proposals counsel has not cleared; with the reason where it was refused."""
-    wanted = sa.and_(WordingHold.thing_id.in_(ids), WordingHold.kind.in_(("comment", "proposal")))
-    rows = session.scalars(sa.select(WordingHold).where(wanted))
+    """Map the contributions that counsel has not cleared to the reason for refusal, or "" if pending."""
+    condition = sa.and_(WordingHold.thing_id.in_(ids), WordingHold.kind.in_(("comment", "proposal")))
+    rows = session.scalars(sa.select(WordingHold).where(condition))
     return {row.thing_id: row.reason or "" for row in rows if row.decision is not WordingDecision.cleared}
 
 
 def hold(
     session: Session, act: Actor, row: Comment | Proposal, *, letter: LetterView, text: str, language: str
 ) -> None:
-    """Have counsel look first at what others will read; staff's own notes go nowhere."""
+    """Screen a contribution and hold it for counsel if flagged. Internal staff notes are exempt."""
     if act.is_staff and row.audience is Audience.staff:
         return
     kind = "comment" if isinstance(row, Comment) else "proposal"
@@ -207,7 +215,7 @@ def hold(
 def authors(
     session: Session, act: Actor, rows: Sequence[Comment | Proposal], how: Rules
 ) -> dict[str, Author]:
-    """Whose each of *rows* is, by its id, as the act may know it."""
+    """Map the id of each of *rows* to its author, limited to what the actor may know."""
     names = members.member_names(session, {row.member_id for row in rows if row.member_id})
     return {row.id: _author(act, row, names, how) for row in rows}
 
@@ -219,7 +227,7 @@ def _author(
     if row.member_id is None:
         return Author(is_mine, True, None, None, row.written_by_name if reads_all(act) else "")
     if not (is_mine or reads_all(act)):
-        # Never the person, and the company only where the campaign says so.
+        # Never disclose the person, and disclose the company only if the campaign allows it.
         return Author(False, False, None, names.get(row.member_id) if how.named else None, "")
     return Author(is_mine, False, row.member_id, names.get(row.member_id), row.written_by_name)
 
@@ -227,7 +235,7 @@ def _author(
 def share(
     session: Session, act: Actor, row: Comment | Proposal, *, letter: LetterView, let: bool, reason: str
 ) -> None:
-    """Let participants read it, or keep it to the secretariat; then the author is told why."""
+    """Share a contribution with the participants, or withhold it and notify the author of the reason."""
     new = Sharing.shared if let else Sharing.kept
     row.sharing = transition(SHARING, row.sharing, new, msg("What was written"))
     row.sharing_reason = "" if let else words(reason, "reason")
@@ -240,11 +248,11 @@ def share(
         tell(session, act, row, template="drafting/kept", about=about, letter=letter, context=context)
 
 
-# --- two entries of one member become one -----------------------------------------------------------
+# --- Merging duplicate members ---
 
 
 def count_said(session: Session, member_id: str) -> int:
-    """How many comments and proposals a member has written; for `portal.dashboard.member_merge`."""
+    """Count a member's comments and proposals, for `portal.dashboard.member_merge`."""
     return sum(
         session.scalar(sa.select(sa.func.count()).where(model.member_id == member_id)) or 0
         for model in (Comment, Proposal)
@@ -252,12 +260,12 @@ def count_said(session: Session, member_id: str) -> int:
 
 
 def move_member(session: Session, _act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """What the entry *twin_id* said is the other's from now on; for `portal.dashboard.member_merge`."""
+    """Reassign the contributions of *twin_id* to *kept_id*, for `portal.dashboard.member_merge`."""
     for model in (Comment, Proposal):
         session.execute(sa.update(model).where(model.member_id == twin_id).values(member_id=kept_id))
 
 
-# --- who is told ----------------------------------------------------------------------------------
+# --- Notifications ---
 
 
 def tell(
@@ -270,7 +278,10 @@ def tell(
     letter: LetterView,
     context: Mapping[str, Any],
 ) -> None:
-    """One message to who wrote *row*, if the person still has a seat there; *about* keeps messages apart."""
+    """Email the member's user who wrote *row*, if they still have a seat and are not the actor.
+
+    *about* is part of the message's deduplication key.
+    """
     if row.member_id is None or row.written_by == act.person_id:
         return
     for seat in members.live_seats(session, row.member_id):
@@ -293,19 +304,19 @@ def tell(
 
 
 def path_of(revision_id: str, place: Place) -> str:
-    """The address of a passage's page; the subject has no section, a heading no block."""
+    """Return the URL path of a passage's page, with "-" for an empty section or block id."""
     return f"/revisions/{revision_id}/passages/{place[0] or '-'}/{place[1] or '-'}"
 
 
 def lock(session: Session, act: Actor, model: type[Row], thing_id: str) -> tuple[Row, LetterView]:
-    """A comment or proposal that the act may read, locked with its letter. Raises `NotFound`."""
+    """Lock and return a contribution and its letter. Raises `NotFound` unless the actor may read it."""
     row = session.get(model, thing_id)
     if row is None:
         raise NotFound
     letter = service.letter(session, act, letter_id=row.letter_id)
     letter = service.hold(session, letter.id)
     row = db.lock(session, model, thing_id)
-    how = rules(session, act, campaign_id=letter.campaign_id)
-    if all(one.id != row.id for one in visible(session, act, model, letter, how)[0]):
+    settings = rules(session, act, campaign_id=letter.campaign_id)
+    if all(other.id != row.id for other in visible(session, act, model, letter, settings)[0]):
         raise NotFound
     return row, letter

@@ -1,4 +1,4 @@
-"""Proposals as they are read: what each would change, where that stands now, what became of it."""
+"""Read proposals: the proposed change, the passage's current location, and the decision."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ from portal.drafting.visibility import Audience, Sharing
 
 @dataclass(frozen=True)
 class ProposalView:
-    """A proposal as its reader may see it.
+    """A proposal, limited to what the reader may see.
 
-    ``change`` speaks of revision ``revision_number``; ``place`` is where that passage stands in the
-    revision that is read, None once it is gone. ``pieces`` lead from the ``passage`` to the wording
-    proposed, ``after``; of a move they are the passage, and ``behind`` is what it would stand behind.
-    ``answer`` is staff's reason and ``taken`` the passage as staff then left it; both are empty to whom
-    they do not concern.
+    ``change`` refers to revision ``revision_number``. ``place`` is the passage's location in the revision
+    being viewed, or None if it was deleted. ``pieces`` is the diff from ``passage`` to the proposed wording,
+    ``after``. For a move the wording is unchanged, and ``behind`` is the passage that it would follow.
+    ``answer`` is the reason given by staff and ``taken`` the wording that they accepted; each is empty unless
+    the reader may see it.
     """
 
     id: str
@@ -63,61 +63,65 @@ class ProposalView:
 
     @cached_property
     def pieces(self) -> tuple[redline.Piece, ...]:
-        """Compared when shown: a Word file may bring thousands, and most pages only count them."""
+        """The diff of the passage.
+
+        It is computed lazily, because a Word file can create thousands of proposals and most pages only count
+        them.
+        """
         return redline.diff("" if self.change.kind is ChangeKind.insert else self.passage, self.after)
 
     @property
     def is_open(self) -> bool:
-        """Whether staff have to decide on it."""
+        """Whether the proposal awaits a decision."""
         return self.state is ProposalState.open
 
     @property
     def is_waiting(self) -> bool:
-        """Whether staff have to say if participants may read it."""
+        """Whether the proposal awaits moderation."""
         return self.is_open and self.sharing is Sharing.waiting
 
     @property
     def authors(self) -> tuple[Author, ...]:
-        """Whose it is."""
+        """The author as a tuple, to match `ThreadView.authors`."""
         return (self.author,)
 
 
 def proposals(session: Session, act: Actor, *, revision_id: str) -> tuple[ProposalView, ...]:
-    """What was proposed for this revision or an earlier one, as far as the act may read it, oldest first."""
+    """Return the proposals on this and earlier revisions that the actor may read, oldest first."""
     require_permission(act, Permission.comment_read)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
-    how = rules(session, act, campaign_id=letter.campaign_id)
-    rows, _held = visible(session, act, Proposal, letter, how)
+    settings = rules(session, act, campaign_id=letter.campaign_id)
+    rows, _held = visible(session, act, Proposal, letter, settings)
     return views(session, act, letter, revision, rows)
 
 
 def said_at(session: Session, act: Actor, *, revision_id: str) -> Counter[Place]:
-    """How many open threads and proposals the act may read at each passage of a revision."""
-    said: tuple[ThreadView | ProposalView, ...] = (
+    """Count the open threads and proposals that the actor may read, for each passage of a revision."""
+    contributions: tuple[ThreadView | ProposalView, ...] = (
         *threads(session, act, revision_id=revision_id),
         *proposals(session, act, revision_id=revision_id),
     )
-    return Counter(one.place for one in said if one.is_open and one.place is not None)
+    return Counter(item.place for item in contributions if item.is_open and item.place is not None)
 
 
 def views(
     session: Session, act: Actor, letter: LetterView, revision: RevisionView, rows: Sequence[Proposal]
 ) -> tuple[ProposalView, ...]:
-    """*rows*, which the act may read, as it may see them beside *revision*."""
-    how = rules(session, act, campaign_id=letter.campaign_id)
-    known, held = authors(session, act, rows, how), held_of(session, [row.id for row in rows])
+    """Build the actor's views of *rows* relative to *revision*. The caller checks that they are readable."""
+    settings = rules(session, act, campaign_id=letter.campaign_id)
+    authors_by_id, held = authors(session, act, rows, settings), held_of(session, [row.id for row in rows])
     passages = Passages(session, letter, revision)
-    return tuple(_view(act, row, passages, known[row.id], held) for row in rows if passages.has(row))
+    return tuple(_view(act, row, passages, authors_by_id[row.id], held) for row in rows if passages.has(row))
 
 
 def _view(
     act: Actor, row: Proposal, passages: Passages, author: Author, held: Mapping[str, str]
 ) -> ProposalView:
-    change, was = change_of(row.change), passages.then(row)
+    change, original = change_of(row.change), passages.then(row)
     text = passages.text(row)
     after = after_change(text, change)
-    is_told = reads_all(act) or author.is_mine
+    is_privileged = reads_all(act) or author.is_mine
     return ProposalView(
         id=row.id,
         author=author,
@@ -125,29 +129,29 @@ def _view(
         language=row.language,
         change=change,
         place=passages.now(row),
-        heading=was.heading,
-        passage=was.source,
+        heading=original.heading,
+        passage=original.source,
         after=after,
         behind="" if change.behind is None else source_at(text, change.behind) or "",
         revision_id=row.revision_id,
         revision_number=passages.numbers[row.revision_id],
         reason=row.reason,
-        source=row.source if is_told else "",
+        source=row.source if is_privileged else "",
         audience=row.audience,
         sharing=row.sharing,
-        sharing_reason=row.sharing_reason if is_told else "",
+        sharing_reason=row.sharing_reason if is_privileged else "",
         is_held=row.id in held,
         held_reason=held.get(row.id, ""),
         state=row.state,
         decided_at=row.decided_at,
-        answer=row.answer if is_told else "",
-        # What the working copy says is staff's until it is published.
+        answer=row.answer if is_privileged else "",
+        # The working copy is confidential to staff until it is published.
         taken=row.taken or "" if reads_all(act) else "",
     )
 
 
 def after_change(text: ParsedText, change: Change) -> str:
-    """The passage's source once *change* is made: of an insertion the new one, empty if it is removed."""
+    """Return the passage's source after *change*: the new block for an insertion, "" for a removal."""
     before = source_at(text, change.place) or ""
     if change.kind is ChangeKind.reword:
         return before[: change.start] + change.text + before[change.end :]
@@ -155,7 +159,7 @@ def after_change(text: ParsedText, change: Change) -> str:
 
 
 def json_of(change: Change) -> dict[str, Any]:
-    """The change as it is kept."""
+    """Serialize a change for storage."""
     return {
         "kind": change.kind.value,
         "place": list(change.place),
@@ -168,7 +172,7 @@ def json_of(change: Change) -> dict[str, Any]:
 
 
 def change_of(kept: Mapping[str, Any]) -> Change:
-    """The change of `json_of`."""
+    """Build a change from the output of `change_to_json`."""
     (section_id, block_id), behind = kept["place"], kept["behind"]
     return Change(
         ChangeKind(kept["kind"]),

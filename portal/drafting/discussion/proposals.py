@@ -1,4 +1,4 @@
-"""Other wording for a passage: proposed by a member or a file, taken, adapted or declined by staff."""
+"""Create proposals for new wording, and let staff accept, adapt or decline them."""
 
 from __future__ import annotations
 
@@ -50,10 +50,10 @@ __all__ = [
 
 
 class PassageChanged(Conflict):
-    """The passage says something else now than the proposal speaks of; nothing was changed.
+    """The passage has been edited since the proposal was made, so nothing was changed.
 
-    ``then`` is what it said, ``now`` what the working copy says (None: it is gone), ``wanted`` what was
-    proposed.
+    ``then`` is the original wording, ``now`` the wording in the working copy (None if deleted), and
+    ``wanted`` the proposed wording.
     """
 
     def __init__(self, then: str, now: str | None, wanted: str) -> None:
@@ -66,7 +66,7 @@ class PassageChanged(Conflict):
         self.then, self.now, self.wanted = then, now, wanted
 
 
-# --- proposing ------------------------------------------------------------------------------------
+# --- Proposing ---
 
 
 def propose(
@@ -80,16 +80,17 @@ def propose(
     audience: Audience,
     source: str = "",
 ) -> tuple[ProposalView, ...]:
-    """Propose *changes* of one language of a revision, each for itself; *source*: the file they are from.
+    """Create one proposal for each of *changes* to one language of a revision.
 
-    Raises `ValidationError` for a change that is none, or that would write what a letter cannot hold.
+    *source* is the name of the file that they were imported from. Raises `ValidationError` if a change has no
+    effect or produces invalid text.
     """
     require_permission(act, Permission.comment_write)
     revision = service.revision(session, act, revision_id=revision_id)
     letter = service.letter_of(session, revision.letter_id)
     service.require_alive(letter)
     service.require_own_text(letter)
-    how = rules(session, act, campaign_id=letter.campaign_id)
+    settings = rules(session, act, campaign_id=letter.campaign_id)
     text, reason = text_of(revision.document, language), words(reason, "reason", may_be_empty=True)
     rows = []
     for change in changes:
@@ -103,32 +104,32 @@ def propose(
             decided_by_name="",
             answer="",
             **common(
-                act, revision=revision, language=language, place=change.place, audience=audience, how=how
+                act, revision=revision, language=language, place=change.place, audience=audience, how=settings
             ),
         )
         session.add(row)
         session.flush()
         payload = {"letter": letter.id, "change": digest_of(row.change), "audience": audience.value}
         log.append(session, act, "drafting:proposal:made", row.id, payload)
-        said = f"{after_change(text, change)}\n{reason}".strip()
-        hold(session, act, row, letter=letter, text=said, language=language)
+        screened_text = f"{after_change(text, change)}\n{reason}".strip()
+        hold(session, act, row, letter=letter, text=screened_text, language=language)
         rows.append(row)
     return views(session, act, letter, revision, rows)
 
 
 def _check(text: ParsedText, change: Change) -> None:
-    """Stop where the change cannot be made, changes nothing, or writes what a letter cannot hold."""
+    """Raise `NotFound` if the change does not apply, or `ValidationError` if it is invalid or a no-op."""
     problem = None
     try:
         applied(text, [change])
     except Clash as error:
         raise NotFound from error
     if change.kind is ChangeKind.insert and not change.place[0]:
-        raise NotFound  # nothing stands behind the subject that is not in a section
+        raise NotFound  # Every block must be in a section, so none can follow the subject.
     before, after = source_at(text, change.place) or "", after_change(text, change)
     if change.kind in {ChangeKind.reword, ChangeKind.insert}:
         is_block = change.kind is ChangeKind.insert or bool(change.place[1])
-        # Changes of one file may each leave a space that another one takes.
+        # Strip first: one imported change may leave a space that another one removes.
         problem = check_text(after.strip(), MAX_TEXT if is_block else MAX_LINE)
         problem = problem or (markup.check_marks(after) if is_block else None)
         if problem is None and DEADLINE_MARK.search(after):
@@ -140,7 +141,7 @@ def _check(text: ParsedText, change: Change) -> None:
 
 
 def withdraw(session: Session, act: Actor, *, proposal_id: str) -> None:
-    """Take an own proposal back before it is decided. Raises `Conflict` afterwards."""
+    """Withdraw one of the actor's member's proposals. Raises `Conflict` if it is no longer open."""
     require_permission(act, Permission.comment_write)
     row, _letter = lock(session, act, Proposal, proposal_id)
     if row.member_id != act.member_id:
@@ -148,20 +149,20 @@ def withdraw(session: Session, act: Actor, *, proposal_id: str) -> None:
     _decide(session, act, row, ProposalState.withdrawn, "")
 
 
-# --- staff ----------------------------------------------------------------------------------------
+# --- Staff decisions ---
 
 
 def moderate(session: Session, act: Actor, *, proposal_id: str, let: bool, reason: str = "") -> None:
-    """As `portal.drafting.discussion.comments.moderate`, for a proposal."""
+    """Share or withhold a proposal. See `portal.drafting.discussion.comments.moderate_comment`."""
     require_permission(act, Permission.comment_moderate)
     row, letter = lock(session, act, Proposal, proposal_id)
     share(session, act, row, letter=letter, let=let, reason=reason)
 
 
 def now(session: Session, act: Actor, *, proposal_id: str) -> tuple[ProposalView, str | None]:
-    """A proposal, and what its passage says in the working copy now (None: it is gone there).
+    """Return a proposal and its passage's source in the working copy, or None for a deleted passage.
 
-    Raises `ValidationError` while the working copy cannot be read.
+    Raises `ValidationError` if the working copy cannot be parsed.
     """
     require_permission(act, Permission.proposal_decide)
     row = session.get(Proposal, proposal_id)
@@ -174,28 +175,28 @@ def now(session: Session, act: Actor, *, proposal_id: str) -> tuple[ProposalView
 
 
 def accept(session: Session, act: Actor, *, proposal_id: str) -> None:
-    """Make the change in the working copy, wherever the passage stands there now.
+    """Apply the proposal to the working copy, at the passage's current location.
 
-    Raises `PassageChanged` where the words it is about were changed, `Conflict` if it is decided already or
-    waits for counsel, `ValidationError` while the working copy cannot be read.
+    Raises `PassageChanged` if the affected words were edited, `Conflict` if the proposal is already decided
+    or is held for counsel, and `ValidationError` if the working copy cannot be parsed.
     """
     require_permission(act, Permission.proposal_decide)
     row, letter = _undecided(session, act, proposal_id)
     change, published, working = _texts(session, act, letter, row)
-    here = carried(change, published, working)
-    if here is None:
+    rebased = carried(change, published, working)
+    if rebased is None:
         raise _changed(change, published, working)
-    _write(session, act, letter, row.language, applied(working, [here]))
-    _decide(session, act, row, ProposalState.accepted, "", taken=after_change(working, here))
+    _write(session, act, letter, row.language, applied(working, [rebased]))
+    _decide(session, act, row, ProposalState.accepted, "", taken=after_change(working, rebased))
     _tell(session, act, row, letter)
 
 
 def adapt(
     session: Session, act: Actor, *, proposal_id: str, text: str, instead_of: str, reason: str = ""
 ) -> None:
-    """Take other words than those proposed: the passage, or the new one, becomes *text* in the working copy.
+    """Accept a proposal with different wording, writing *text* to the working copy instead.
 
-    *instead_of* is what the passage said on the screen; where it says something else now, `PassageChanged`.
+    *instead_of* is the passage as it was shown to the user. Raises `PassageChanged` if it has changed since.
     """
     require_permission(act, Permission.proposal_decide)
     row, letter = _undecided(session, act, proposal_id)
@@ -206,18 +207,18 @@ def adapt(
         raise Conflict(msg("There are no words to adapt: accept the proposal or decline it."))
     if place is None or source is None or source != instead_of:
         raise _changed(change, published, working)
-    own = Change(ChangeKind.insert, place, text=text.strip(), demand=change.demand)
+    adapted = Change(ChangeKind.insert, place, text=text.strip(), demand=change.demand)
     if change.kind is ChangeKind.reword:
-        own = reworded(place, source, text.strip())
-    _check(working, own)
-    _write(session, act, letter, row.language, applied(working, [own]))
+        adapted = reworded(place, source, text.strip())
+    _check(working, adapted)
+    _write(session, act, letter, row.language, applied(working, [adapted]))
     reason = words(reason, "reason", may_be_empty=True)
     _decide(session, act, row, ProposalState.adapted, reason, taken=text.strip())
     _tell(session, act, row, letter)
 
 
 def decline(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
-    """Leave the text as it is, and tell the proposer why."""
+    """Decline the proposal and notify its author of the reason."""
     require_permission(act, Permission.proposal_decide)
     row, letter = _undecided(session, act, proposal_id, also_held=True)
     _decide(session, act, row, ProposalState.declined, words(reason, "reason"))
@@ -227,7 +228,7 @@ def decline(session: Session, act: Actor, *, proposal_id: str, reason: str) -> N
 def _undecided(
     session: Session, act: Actor, proposal_id: str, *, also_held: bool = False
 ) -> tuple[Proposal, LetterView]:
-    """The proposal, locked with its letter: of two who decide at once the second one is refused."""
+    """Lock an open proposal and its letter, so that the second of two concurrent decisions fails."""
     row, letter = lock(session, act, Proposal, proposal_id)
     service.require_alive(letter)
     transition(PROPOSAL, row.state, ProposalState.accepted, msg("The proposal"))
@@ -260,7 +261,7 @@ def _tell(session: Session, act: Actor, row: Proposal, letter: LetterView) -> No
 def _texts(
     session: Session, act: Actor, letter: LetterView, row: Proposal
 ) -> tuple[Change, ParsedText, ParsedText]:
-    """The change, the text it speaks of, and the working copy."""
+    """Return the change, the published text that it refers to, and the parsed working copy."""
     published = text_of(service.revision_of(session, row.revision_id).document, row.language)
     copy = service.working_copy(session, act, letter_id=letter.id)
     return change_of(row.change), published, plain_text.parse(copy[row.language].text)
@@ -272,13 +273,13 @@ def _changed(change: Change, published: ParsedText, working: ParsedText) -> Pass
 
 
 def _said_now(change: Change, published: ParsedText, working: ParsedText) -> str | None:
-    """What the passage that the change is about says in the working copy."""
+    """Return the working copy's source of the affected passage, or None if it was deleted."""
     place = followed(change.place, (published.sections, working.sections))
     return None if place is None else source_at(working, place)
 
 
 def _write(session: Session, act: Actor, letter: LetterView, language: str, text: ParsedText) -> None:
-    """Save one language of the working copy; who edits it at this moment is told at the next save."""
+    """Save one language of the working copy. Concurrent editors get an edit conflict on their next save."""
     copy = service.working_copy(session, act, letter_id=letter.id)
     service.save_texts(
         session,
