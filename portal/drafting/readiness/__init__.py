@@ -1,1 +1,1 @@
-"""Is the text ready for a vote."""
+"""Checks that a letter's text is ready for a vote."""

@@ -1,4 +1,4 @@
-"""The readiness check of a letter's text: is it complete, covered, and safe to put to the vote? Pure."""
+"""Run the checks that a letter's text is complete, substantiated and safe to put to a vote."""
 
 from __future__ import annotations
 
@@ -43,28 +43,28 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, Look], ...]] = (
         consistency_checks.competition,
     ),
 )
-"""Code, what is said when all is well, and what looks."""
+"""Each check's code, success message and function."""
 
 
 def check(given: Given) -> tuple[CheckResult, ...]:
-    """Everything that was looked at, in the order of `CHECKS`: what is to be mended, or that it is good."""
-    reading = CheckContext(given)
+    """Run `CHECKS` in order. Each contributes its problems, or a single success result."""
+    context = CheckContext(given)
     items: list[CheckResult] = []
-    for code, good, look in CHECKS:
-        items += tuple(_once(look(reading))) or (CheckResult(code, Severity.good, good),)
+    for code, success_message, run_check in CHECKS:
+        items += tuple(_once(run_check(context))) or (CheckResult(code, Severity.good, success_message),)
     return tuple(items)
 
 
 def _once(items: Iterable[CheckResult]) -> Iterator[CheckResult]:
-    """What is wrong with one passage in all languages is said once."""
-    said = set()
+    """Drop duplicate results that have the same code, message and language."""
+    seen_keys = set()
     for item in items:
         key = (item.code, str(item.sentence), item.language)
-        if key not in said:
-            said.add(key)
+        if key not in seen_keys:
+            seen_keys.add(key)
             yield item
 
 
 def may_open(items: Iterable[CheckResult]) -> bool:
-    """Whether nothing stops the round."""
+    """Return True if no result prevents the round from opening."""
     return all(item.standing is not Severity.stop for item in items)

@@ -1,4 +1,4 @@
-"""Is what a letter says covered, the same in its languages, and safe to say? Pure."""
+"""Readiness checks that the text is substantiated, consistent between languages and legally safe."""
 
 from __future__ import annotations
 
@@ -27,55 +27,55 @@ from portal.drafting.readiness.context import (
     pattern,
 )
 
-# --- facts ----------------------------------------------------------------------------------------
+# --- Facts ---
 
 
 def facts(reading: CheckContext) -> Iterator[CheckResult]:
-    """Where facts are told, each paragraph in own words has an exhibit or says that it is believed."""
+    """Check that each custom paragraph in a factual section cites an exhibit or is stated as a belief."""
     for language in reading.languages:
-        passages = [one for one in reading.of(language) if not one.is_demand]
-        shown = {one.place for one in passages if one.exhibits}
-        told = {section for section, _ in shown} | {"facts"}
-        for one in passages:
+        passages = [passage for passage in reading.of(language) if not passage.is_demand]
+        with_exhibits = {passage.place for passage in passages if passage.exhibits}
+        fact_sections = {section for section, _ in with_exhibits} | {"facts"}
+        for passage in passages:
             if (
-                one.source is None
-                and one.section.id in told
-                and one.place not in shown
-                and not matches("belief", one)
+                passage.source is None
+                and passage.section.id in fact_sections
+                and passage.place not in with_exhibits
+                and not matches("belief", passage)
             ):
                 sentence = msg("Name the exhibit that shows this, or say that the members believe it.")
-                yield one.item("facts", Severity.mind, sentence)
+                yield passage.item("facts", Severity.mind, sentence)
 
 
 def exhibits(reading: CheckContext) -> Iterator[CheckResult]:
-    """Every exhibit that the text names is there."""
-    for one in reading.passages:
-        for number in sorted(one.exhibits - reading.given.exhibits):
+    """Check that every cited exhibit exists."""
+    for passage in reading.passages:
+        for number in sorted(passage.exhibits - reading.given.exhibits):
             sentence = msg("The campaign has no exhibit %(n)s.", n=number)
-            yield one.item("exhibits", Severity.stop, sentence, "exhibits")
+            yield passage.item("exhibits", Severity.stop, sentence, "exhibits")
 
 
 def slots(reading: CheckContext) -> Iterator[CheckResult]:
-    """Nothing is still to be filled in."""
+    """Check that no placeholder is left unfilled."""
     empty = pattern("slots", "any")
     assert empty is not None
     for line in reading.lines:
-        if found := empty.search(folded(line[1])):
-            yield line_item("slots", Severity.stop, _open(found), line)
-    for one in reading.passages:
-        if found := empty.search(one.text):
-            yield one.item("slots", Severity.stop, _open(found))
+        if match := empty.search(folded(line[1])):
+            yield line_item("slots", Severity.stop, _open(match), line)
+    for passage in reading.passages:
+        if match := empty.search(passage.text):
+            yield passage.item("slots", Severity.stop, _open(match))
 
 
-def _open(found: re.Match[str]) -> LazyMessage:
-    return msg("“%(words)s” is still to be filled in.", words=found[0])
+def _open(match: re.Match[str]) -> LazyMessage:
+    return msg("“%(words)s” is still to be filled in.", words=match[0])
 
 
-# --- languages ------------------------------------------------------------------------------------
+# --- Languages ---
 
 
 def languages(reading: CheckContext) -> Iterator[CheckResult]:
-    """All languages that the brief asks for, with the same parts, and none of them left untranslated."""
+    """Check that every language in the brief is present, has the same structure and is fully translated."""
     document = reading.given.document
     first, *others = reading.languages
     for language in reading.given.brief.languages:
@@ -88,30 +88,30 @@ def languages(reading: CheckContext) -> Iterator[CheckResult]:
                 None,
                 language,
             )
-    model = {one.place: one for one in reading.of(first)}
+    model = {passage.place: passage for passage in reading.of(first)}
     for language in others:
-        here = {one.place: one for one in reading.of(language)}
-        for place in dict.fromkeys([*model, *here]):
-            there, ours = model.get(place), here.get(place)
-            if there is None or ours is None:
-                only = there or ours
+        translated = {passage.place: passage for passage in reading.of(language)}
+        for place in dict.fromkeys([*model, *translated]):
+            original, translation = model.get(place), translated.get(place)
+            if original is None or translation is None:
+                only = original or translation
                 assert only is not None
                 yield only.item(
                     "languages", Severity.stop, msg("This passage stands in one of the languages only.")
                 )
-            elif _shape(there) != _shape(ours):
+            elif _shape(original) != _shape(translation):
                 sentence = msg("The number or the deadline is another one in the other language.")
-                yield ours.item("languages", Severity.stop, sentence)
-            elif there.text == ours.text or not _is_written_in(language, ours.text):
-                yield ours.item("languages", Severity.stop, msg("This passage is not translated."))
+                yield translation.item("languages", Severity.stop, sentence)
+            elif original.text == translation.text or not _is_written_in(language, translation.text):
+                yield translation.item("languages", Severity.stop, msg("This passage is not translated."))
 
 
-def _shape(one: Passage) -> tuple[object, ...]:
-    return one.block.kind, one.block.number, one.block.deadline
+def _shape(passage: Passage) -> tuple[object, ...]:
+    return passage.block.kind, passage.block.number, passage.block.deadline
 
 
 def _is_written_in(language: str, text: str) -> bool:
-    """Whether a Japanese text has Japanese letters, and an English one mostly others."""
+    """Return False for Japanese text without kana, or for English text that is at least a quarter kana."""
     kana = len(re.findall("[\u3041-\u30ff]", text))
     if language.partition("-")[0] == "ja":
         return kana > 0
@@ -119,78 +119,78 @@ def _is_written_in(language: str, text: str) -> bool:
 
 
 def numbers(reading: CheckContext) -> Iterator[CheckResult]:
-    """Dates, articles, exhibits, amounts and periods of a section are the same in every language."""
-    said = {
+    """Check that a section's dates, articles, exhibits, amounts and periods agree in all languages."""
+    keys_by_section = {
         (language, section.id): {
             figure.key
-            for one in reading.of(language)
-            if one.section.id == section.id
-            for figure in one.figures
+            for passage in reading.of(language)
+            if passage.section.id == section.id
+            for figure in passage.figures
         }
         for language in reading.languages
         for section in reading.given.document.sections[language]
     }
-    places = [{one.place for one in reading.of(language)} for language in reading.languages]
-    for one in reading.passages:
-        if not all(one.place in some for some in places):
-            continue  # `languages` says so
+    places = [{passage.place for passage in reading.of(language)} for language in reading.languages]
+    for passage in reading.passages:
+        if not all(passage.place in language_places for language_places in places):
+            continue  # Reported by `check_translations`.
         others = [
-            said[language, one.section.id]
+            keys_by_section[language, passage.section.id]
             for language in reading.languages
-            if language != one.language and (language, one.section.id) in said
+            if language != passage.language and (language, passage.section.id) in keys_by_section
         ]
-        for figure in one.figures:
+        for figure in passage.figures:
             if any(figure.key not in other for other in others):
                 sentence = msg("“%(words)s” does not stand in the other language.", words=figure.written)
-                yield one.item("numbers", Severity.stop, sentence)
+                yield passage.item("numbers", Severity.stop, sentence)
 
 
-# --- clauses --------------------------------------------------------------------------------------
+# --- Clauses ---
 
 
 def clauses(reading: CheckContext) -> Iterator[CheckResult]:
-    """No passage is from a clause that nobody has verified or released."""
-    for one in reading.of(reading.languages[0]):
-        wrong = None if one.source is None else usable(one.source, reading.given.today)
-        if wrong is not None:
-            yield one.item("clauses", Severity.stop, wrong, "clauses")
+    """Check that every source clause is verified or released, and valid today."""
+    for passage in reading.of(reading.languages[0]):
+        reason = None if passage.source is None else usable(passage.source, reading.given.today)
+        if reason is not None:
+            yield passage.item("clauses", Severity.stop, reason, "clauses")
 
 
 def hedges(reading: CheckContext) -> Iterator[CheckResult]:
-    """Where the law is contested, the words that say so are still there."""
-    for one in reading.passages:
-        for words in one.source.keep.get(one.language, ()) if one.source else ():
-            if folded(words) not in one.text:
+    """Check that the qualifying words for contested points of law have not been removed."""
+    for passage in reading.passages:
+        for words in passage.source.keep.get(passage.language, ()) if passage.source else ():
+            if folded(words) not in passage.text:
                 sentence = msg(
                     "“%(words)s” was taken out; without it the letter says more than the law does.",
                     words=words,
                 )
-                yield one.item("hedges", Severity.mind, sentence)
+                yield passage.item("hedges", Severity.mind, sentence)
 
 
-# --- deadlines ------------------------------------------------------------------------------------
+# --- Deadlines ---
 
 
 def deadlines(reading: CheckContext) -> Iterator[CheckResult]:
-    """A demand is due after the letter can be sent, on a day on which the addressee works."""
-    given = reading.given
-    for one in reading.of(reading.languages[0]):
-        day = one.block.deadline
+    """Check that each deadline is after the letter can be sent, and on a working day for the addressee."""
+    inputs = reading.given
+    for passage in reading.of(reading.languages[0]):
+        day = passage.block.deadline
         if day is None:
             continue
-        if day <= given.today:
+        if day <= inputs.today:
             sentence = msg("It is due on %(day)s, before the letter can be sent.", day=on(day))
-            yield one.item("deadlines", Severity.stop, sentence)
-        elif given.due is not None and day <= given.due:
+            yield passage.item("deadlines", Severity.stop, sentence)
+        elif inputs.due is not None and day <= inputs.due:
             sentence = msg("It is due on %(day)s, before the vote ends.", day=on(day))
-            yield one.item("deadlines", Severity.mind, sentence)
-        elif not is_working_day(day, given.country):
+            yield passage.item("deadlines", Severity.mind, sentence)
+        elif not is_working_day(day, inputs.country):
             sentence = msg("It is due on %(day)s, when the addressee does not work.", day=on(day))
-            yield one.item("deadlines", Severity.mind, sentence)
+            yield passage.item("deadlines", Severity.mind, sentence)
 
 
 def is_working_day(day: date, country: str) -> bool:
-    """Whether people work on *day* in *country* (ISO 3166-1); where it is unknown, from Monday to Friday."""
+    """Return True if *day* is a working day in *country* (ISO 3166-1), or Monday to Friday if unknown."""
     if country not in _countries():
         return day.weekday() < SATURDAY
     return bool(holidays.country_holidays(country, years=day.year).is_working_day(day))
@@ -205,14 +205,14 @@ def _countries() -> frozenset[str]:
 
 
 def country_of(address: Mapping[str, Sequence[str]]) -> str:
-    """The country that an address (lines by language) names in one of its last lines; "" if it names none.
+    """Return the code of the country in the last two lines of an address (lines by language), or "".
 
-    A Japanese address with a postal code needs none to be in Japan.
+    An address with a Japanese postal mark (〒) defaults to Japan.
     """
     for language, lines in address.items():
         for line in reversed(lines[-2:]):
-            if found := _names_of_countries(language).get(folded(line).rstrip(".")):
-                return found
+            if country := _names_of_countries(language).get(folded(line).rstrip(".")):
+                return country
     return "JP" if any("〒" in line for lines in address.values() for line in lines) else ""
 
 
@@ -238,63 +238,65 @@ _USUAL: Final = {
 }
 
 
-# --- what must not be said ------------------------------------------------------------------------
+# --- Risky wording ---
 
 
 def admitted(reading: CheckContext) -> Iterator[CheckResult]:
-    """Words that admit or waive something, and those by which a letter could not be shown to a court."""
+    """Check for admissions, waivers, and wording that would keep the letter from being shown in court."""
     for entry in admissions():
         for line in reading.lines:
-            if found := entry.pattern.search(folded(line[1])):
-                yield line_item("admits", entry.standing, _risky(found), line)
-        for one in reading.passages:
-            if found := entry.pattern.search(one.text):
-                yield one.item("admits", entry.standing, _risky(found))
+            if match := entry.pattern.search(folded(line[1])):
+                yield line_item("admits", entry.standing, _risky(match), line)
+        for passage in reading.passages:
+            if match := entry.pattern.search(passage.text):
+                yield passage.item("admits", entry.standing, _risky(match))
 
 
-def _risky(found: re.Match[str]) -> LazyMessage:
-    return msg("“%(words)s” can be read as giving something up; have it looked at.", words=found[0])
+def _risky(match: re.Match[str]) -> LazyMessage:
+    return msg("“%(words)s” can be read as giving something up; have it looked at.", words=match[0])
 
 
 def competition(reading: CheckContext) -> Iterator[CheckResult]:
-    """Words that could touch competition law have been cleared by counsel."""
-    given = reading.given
+    """Check that counsel has cleared every passage flagged under competition law."""
+    inputs = reading.given
     for line in reading.lines:
-        if sentence := _not_clear(line[1], line[0], given):
-            yield line_item("competition", Severity.stop, sentence, line, _whose_turn(line[1], given))
-    for one in reading.passages:
-        if sentence := _not_clear(one.block.text, one.language, given):
-            yield one.item("competition", Severity.stop, sentence, _whose_turn(one.block.text, given))
+        if sentence := _not_clear(line[1], line[0], inputs):
+            yield line_item("competition", Severity.stop, sentence, line, _whose_turn(line[1], inputs))
+    for passage in reading.passages:
+        if sentence := _not_clear(passage.block.text, passage.language, inputs):
+            yield passage.item(
+                "competition", Severity.stop, sentence, _whose_turn(passage.block.text, inputs)
+            )
 
 
-def _whose_turn(text: str, given: Given) -> str:
-    """Where it goes on: counsel is to be asked, has been asked, or wants other words."""
-    if text in given.refused:
+def _whose_turn(text: str, inputs: Given) -> str:
+    """Return the ``fix`` for flagged text: rewrite it if refused, wait if pending, otherwise ask counsel."""
+    if text in inputs.refused:
         return "text"
-    return "wording" if text in given.asked else "counsel"
+    return "wording" if text in inputs.asked else "counsel"
 
 
-def _not_clear(text: str, language: str, given: Given) -> LazyMessage | None:
-    """Why *text* may not be put to the vote; None where it may."""
-    found = touched(text, language)
-    if not found or text in given.cleared:
+def _not_clear(text: str, language: str, inputs: Given) -> LazyMessage | None:
+    """Return the reason why *text* cannot be put to a vote under competition law, or None."""
+    findings = touched(text, language)
+    if not findings or text in inputs.cleared:
         return None
-    if text in given.refused:
-        return msg("Counsel refused these words: %(reason)s", reason=given.refused[text])
-    meaning = MEANINGS[found[0].concerns[0]]
-    if text in given.asked:
+    if text in inputs.refused:
+        return msg("Counsel refused these words: %(reason)s", reason=inputs.refused[text])
+    meaning = MEANINGS[findings[0].concerns[0]]
+    if text in inputs.asked:
         return msg("This could be read as %(meaning)s; it waits for counsel.", meaning=meaning)
     return msg("This could be read as %(meaning)s; counsel has to clear it.", meaning=meaning)
 
 
 def flagships(reading: CheckContext) -> Iterator[CheckResult]:
-    """Members that are to be named early on take part."""
+    """Check that the brief highlights well-known members, and that they have joined the campaign."""
     chosen = reading.given.brief.coalition.flagships
     if not chosen:
         sentence = msg("No well-known member or work is highlighted; a letter with such names is read first.")
         yield CheckResult("flagships", Severity.mind, sentence, "brief")
     joined = {folded(name) for names in reading.given.members for name in names.values()}
-    for one in chosen:
-        if folded(one.member) not in joined:
-            sentence = msg("%(name)s is to be named early on but does not take part.", name=one.member)
+    for flagship in chosen:
+        if folded(flagship.member) not in joined:
+            sentence = msg("%(name)s is to be named early on but does not take part.", name=flagship.member)
             yield CheckResult("flagships", Severity.mind, sentence, "brief")

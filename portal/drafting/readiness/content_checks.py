@@ -1,4 +1,4 @@
-"""Does a letter have what makes it strong (DESIGN §1)? Looked for in the text itself. Pure."""
+"""Readiness checks that the text contains the elements of an effective letter."""
 
 from __future__ import annotations
 
@@ -19,58 +19,61 @@ from portal.drafting.readiness.context import (
 )
 
 FEW: Final = 6
-"""With more demands than that, a letter is answered on the easiest of them."""
+"""The recommended maximum number of demands. With more, the addressee answers only the easiest."""
 
 
 def _lacking(
-    reading: CheckContext, code: str, sentence: LazyMessage, has: Callable[[tuple[Passage, ...], str], bool]
+    context: CheckContext, code: str, sentence: LazyMessage, has: Callable[[tuple[Passage, ...], str], bool]
 ) -> Iterator[CheckResult]:
-    """An item for the first language whose passages do not have it."""
-    for language in reading.languages:
-        if not has(reading.of(language), language):
+    """Yield a warning for the first language whose passages fail the test *has*."""
+    for language in context.languages:
+        if not has(context.of(language), language):
             yield CheckResult(code, Severity.mind, sentence, "text", language=language)
             return
 
 
 def sender(reading: CheckContext) -> Iterator[CheckResult]:
-    """The association by its name, and that it writes for others."""
+    """Check that the letter names the association and says that it writes on behalf of others."""
     names = {folded(name) for name in reading.given.association.values()}
 
     def has(passages: tuple[Passage, ...], _language: str) -> bool:
-        own = [one for one in passages if one.is_of(Purpose.standing)]
-        named = any(name in one.text for one in own for name in names)
-        return named and any(matches("elements.sender", one) for one in own)
+        candidates = [passage for passage in passages if passage.is_of(Purpose.standing)]
+        named = any(name in passage.text for passage in candidates for name in names)
+        return named and any(matches("elements.sender", passage) for passage in candidates)
 
     sentence = msg("The letter does not say who writes, and on whose behalf.")
     yield from _lacking(reading, "sender", sentence, has)
 
 
 def categories(reading: CheckContext) -> Iterator[CheckResult]:
-    """In which fields those work for whom the letter speaks: in the text, or printed from the record."""
+    """Check that the members' fields of business are in the text or will be printed from the record."""
     if reading.given.brief.coalition.categories:
         return
 
     def has(passages: tuple[Passage, ...], language: str) -> bool:
         fields = re.split(r",|、|\band\b|および|及び|・", folded(reading.given.brief.fields[language]))
-        told = _sections_with_exhibits(passages)
-        own = " ".join(
-            one.text for one in passages if one.is_of(Purpose.standing) and one.section.id not in told
+        fact_sections = _sections_with_exhibits(passages)
+        text = " ".join(
+            passage.text
+            for passage in passages
+            if passage.is_of(Purpose.standing) and passage.section.id not in fact_sections
         )
-        return any(field.strip() in own for field in fields if field.strip())
+        return any(field.strip() in text for field in fields if field.strip())
 
     sentence = msg("The letter does not say in which fields the members work.")
     yield from _lacking(reading, "categories", sentence, has)
 
 
 def product(reading: CheckContext) -> Iterator[CheckResult]:
-    """One product or release by its name, with its date."""
+    """Check that the letter names the product together with a date."""
     names = reading.given.brief.product.names
 
     def has(passages: tuple[Passage, ...], language: str) -> bool:
         return any(
-            folded(names[language]) in one.text and any(figure.kind == "date" for figure in one.figures)
-            for one in passages
-            if one.is_of(Purpose.trigger)
+            folded(names[language]) in passage.text
+            and any(figure.kind == "date" for figure in passage.figures)
+            for passage in passages
+            if passage.is_of(Purpose.trigger)
         )
 
     sentence = msg(
@@ -80,26 +83,26 @@ def product(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def example(reading: CheckContext) -> Iterator[CheckResult]:
-    """Something observed, with its exhibit."""
+    """Check that a paragraph cites an exhibit."""
 
     def has(passages: tuple[Passage, ...], _language: str) -> bool:
-        return any(one.exhibits for one in passages if not one.is_demand)
+        return any(passage.exhibits for passage in passages if not passage.is_demand)
 
     yield from _lacking(reading, "example", msg("The letter has no observed example with its exhibit."), has)
 
 
 def law(reading: CheckContext) -> Iterator[CheckResult]:
-    """For each jurisdiction that is pleaded, its law by name and the number of a provision."""
+    """Check that the letter names the law and cites a provision for each jurisdiction in the brief."""
     for jurisdiction in reading.given.brief.jurisdictions:
 
         def has(passages: tuple[Passage, ...], _language: str, name: str = f"laws.{jurisdiction}") -> bool:
-            own = [one for one in passages if one.is_of(Purpose.law)]
-            sections = {one.section.id for one in own if matches(name, one)}
+            candidates = [passage for passage in passages if passage.is_of(Purpose.law)]
+            sections = {passage.section.id for passage in candidates if matches(name, passage)}
             return any(
                 figure.kind == "article"
-                for one in own
-                if one.section.id in sections
-                for figure in one.figures
+                for passage in candidates
+                if passage.section.id in sections
+                for figure in passage.figures
             )
 
         sentence = msg("The letter names no provision of the law it pleads: %(law)s.", law=LAWS[jurisdiction])
@@ -115,19 +118,19 @@ LAWS: Final = {
 
 
 def frame(reading: CheckContext) -> Iterator[CheckResult]:
-    """An answer to each argument of the other side that the brief names, and to one at least."""
+    """Check that the letter answers each counter-argument in the brief, or at least one if it lists none."""
     for wanted in reading.given.brief.frames or ("any",):
 
         def has(passages: tuple[Passage, ...], language: str, wanted: str = wanted) -> bool:
-            shown = _sections_with_exhibits(passages)
+            fact_sections = _sections_with_exhibits(passages)
             name = f"frames.{wanted}" if pattern(f"frames.{wanted}", language) else "frames.any"
             return any(
-                f"-frame-{wanted}" in f"{one.source.id}-"
-                or (wanted == "any" and one.source.purpose is Purpose.frame)
-                if one.source is not None
-                else one.section.id not in shown and matches(name, one)
-                for one in passages
-                if not one.is_demand
+                f"-frame-{wanted}" in f"{passage.source.id}-"
+                or (wanted == "any" and passage.source.purpose is Purpose.frame)
+                if passage.source is not None
+                else passage.section.id not in fact_sections and matches(name, passage)
+                for passage in passages
+                if not passage.is_demand
             )
 
         sentence = (
@@ -139,21 +142,21 @@ def frame(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def _sections_with_exhibits(passages: tuple[Passage, ...]) -> set[str]:
-    """Where facts are told; what the other side said may be told there, but is not answered."""
-    return {one.section.id for one in passages if one.exhibits}
+    """Return the factual sections, which may quote the other side's arguments without answering them."""
+    return {passage.section.id for passage in passages if passage.exhibits}
 
 
 def talks(reading: CheckContext) -> Iterator[CheckResult]:
-    """An open door."""
+    """Check that the letter offers talks."""
 
     def has(passages: tuple[Passage, ...], _language: str) -> bool:
-        return any(matches("elements.talks", one) for one in passages if one.is_of(Purpose.talks))
+        return any(matches("elements.talks", passage) for passage in passages if passage.is_of(Purpose.talks))
 
     yield from _lacking(reading, "talks", msg("The letter offers no talks."), has)
 
 
 def demands(reading: CheckContext) -> Iterator[CheckResult]:
-    """Some, and few; their numbers are the document's own rule."""
+    """Check that there are demands, but not too many. Document validation checks their numbering."""
     count = len(reading.given.document.demands(reading.languages[0]))
     if not count:
         yield CheckResult("demands", Severity.stop, msg("The letter demands nothing."), "text")
@@ -165,18 +168,18 @@ def demands(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def concrete(reading: CheckContext) -> Iterator[CheckResult]:
-    """Each demand says what is to be done, to what, without leaving its end open."""
-    for one in reading.passages:
-        if not one.is_demand or one.source is not None:
+    """Check that each custom demand names an action and its object, without vague wording."""
+    for passage in reading.passages:
+        if not passage.is_demand or passage.source is not None:
             continue
-        vague = pattern("vague", one.language)
-        found = vague.search(one.text) if vague else None
-        if found:
-            sentence = msg("“%(words)s” leaves open what is asked for; say it.", words=found[0].strip())
-            yield one.item("concrete", Severity.mind, sentence)
-        elif not matches("verbs", one) or len(one.text) < _SHORTEST.get(one.language, 0):
-            yield one.item("concrete", Severity.mind, msg("Say what is to be done, and to what."))
+        vague = pattern("vague", passage.language)
+        match = vague.search(passage.text) if vague else None
+        if match:
+            sentence = msg("“%(words)s” leaves open what is asked for; say it.", words=match[0].strip())
+            yield passage.item("concrete", Severity.mind, sentence)
+        elif not matches("verbs", passage) or len(passage.text) < _SHORTEST.get(passage.language, 0):
+            yield passage.item("concrete", Severity.mind, msg("Say what is to be done, and to what."))
 
 
 _SHORTEST: Final = {"en": 20, "ja": 10}
-"""Characters of a demand that has a verb and an object."""
+"""Minimum length, in characters, of a demand that has a verb and an object."""

@@ -1,4 +1,4 @@
-"""What the readiness check of a letter's text is given, and the text as it looks at it. Pure."""
+"""Inputs, results and text-matching helpers for the readiness checks. No I/O except the pattern file."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ from portal.drafting.text.quantities import Figure, figures
 
 FILE: Final = Path(__file__).resolve().with_name("strength.toml")
 ALIKE: Final = 65
-"""From how many of 100 on a passage is still that clause's; texts that have nothing in common reach 50."""
+"""Minimum similarity (0 to 100) for a passage to count as its clause. Unrelated texts score up to 50."""
 
 
 class Severity(StrEnum):
-    """How an item stands: ``stop`` keeps the round from opening, ``mind`` is to be thought about."""
+    """The severity of a result: ``stop`` prevents the round from opening, and ``mind`` is a warning."""
 
     good = "good"
     mind = "mind"
@@ -38,11 +38,11 @@ class Severity(StrEnum):
 
 @dataclass(frozen=True)
 class CheckResult:
-    """One thing looked at, and where it is mended.
+    """The result of one check, and where to fix it.
 
-    ``fix`` is where it is mended: text, brief, counsel, wording, letter, works, claims, members, campaign,
-    exhibits, round, officers, seal (by whoever runs the portal), or nothing. ``where`` names the passage,
-    ``language`` is the text's (BCP 47).
+    ``fix`` is empty or one of text, brief, clauses, counsel, wording, letter, works, claims, members,
+    campaign, exhibits, round, officers and seal (for the operator). ``where`` identifies the passage and
+    ``language`` its language (BCP 47).
     """
 
     code: str
@@ -54,7 +54,7 @@ class CheckResult:
 
     @property
     def told(self) -> LazyMessage:
-        """The sentence with its place in front."""
+        """The message, prefixed with its location."""
         if self.where is None:
             return self.sentence
         return msg("%(where)s: %(sentence)s", where=self.where, sentence=self.sentence)
@@ -62,13 +62,16 @@ class CheckResult:
 
 @dataclass(frozen=True)
 class Given:
-    """Everything the check looks at.
+    """The input to the readiness checks.
 
-    ``association``: its names by language. ``origins``: by ``section/block`` the id of the clause that it
-    was composed from. ``clauses``: by id, as they are on the day. ``members``: the names of those that have
-    joined. ``country``: the addressee's (ISO 3166-1 alpha-2, "" where it is not known). The letter is sent
-    after ``today``, most of the time after ``due``, the end of the vote. ``cleared``: texts that counsel
-    has cleared; ``asked``: those that wait; ``refused``: those refused, with the reason.
+    - ``association``: the association's names by language.
+    - ``origins``: the id of the clause that each ``section/block`` was composed from.
+    - ``clauses``: the current clauses by id.
+    - ``members``: the names of the members that have joined.
+    - ``country``: the addressee's country (ISO 3166-1 alpha-2), or "" if unknown.
+    - ``today``, ``due``: the letter is sent after ``today``, and usually after the vote ends on ``due``.
+    - ``cleared``, ``asked``, ``refused``: the texts that counsel has cleared, has yet to review, or has
+      refused (with the reason).
     """
 
     document: Document
@@ -88,7 +91,7 @@ class Given:
 
 @dataclass(frozen=True)
 class Passage:
-    """A paragraph or demand in one language; ``text`` is `folded`, ``number`` counts in its section."""
+    """A block in one language. ``text`` is normalized, and ``number`` is the position in its section."""
 
     language: str
     section: Section
@@ -99,13 +102,13 @@ class Passage:
 
     @cached_property
     def figures(self) -> tuple[Figure, ...]:
-        """Its dates, articles, exhibits, amounts and periods."""
+        """The passage's dates, articles, exhibits, amounts and periods."""
         return figures(_all_words(self.block.text), self.language)
 
     @property
     def exhibits(self) -> frozenset[int]:
-        """The numbers of the exhibits that it names."""
-        return frozenset(int(one.value) for one in self.figures if one.kind == "exhibit")
+        """The numbers of the exhibits that the passage cites."""
+        return frozenset(int(figure.value) for figure in self.figures if figure.kind == "exhibit")
 
     @property
     def place(self) -> Place:
@@ -116,11 +119,11 @@ class Passage:
         return self.block.kind is BlockKind.demand
 
     def is_of(self, purpose: Purpose) -> bool:
-        """Whether it can do what clauses of *purpose* do: it is one, or somebody's own words."""
+        """Return True for a paragraph that is custom text or comes from a clause with this *purpose*."""
         return not self.is_demand and (self.source is None or self.source.purpose is purpose)
 
     def item(self, code: str, standing: Severity, sentence: LazyMessage, fix: str = "text") -> CheckResult:
-        """An item about this passage."""
+        """Return a check result located at this passage."""
         where = (
             msg("Demand %(n)s", n=self.block.number)
             if self.is_demand
@@ -131,7 +134,7 @@ class Passage:
 
 @dataclass(frozen=True)
 class CheckContext:
-    """The letter as the check reads it."""
+    """A letter prepared for the checks, with cached views of its text."""
 
     given: Given
 
@@ -150,22 +153,25 @@ class CheckContext:
                     yield Passage(language, section, block, number, text, source)
 
     def _source(self, place: str, text: str, language: str) -> Clause | None:
-        """The clause that a passage still is: that of its place, else another one of the letter's."""
+        """Return the letter's source clause that the passage still matches, trying its own origin first."""
         origins = self.given.origins
-        for one in dict.fromkeys([origins.get(place, ""), *origins.values()]):
-            clause = self.given.clauses.get(one)
+        for clause_id in dict.fromkeys([origins.get(place, ""), *origins.values()]):
+            clause = self.given.clauses.get(clause_id)
             if clause and _is_still(folded(clause.text.get(language, "")), text):
                 return clause
         return None
 
     @cached_property
     def lines(self) -> tuple[tuple[str, str], ...]:
-        """Subject and headings, each with its language before it."""
+        """The subject and headings, as (language, text) pairs."""
         document = self.given.document
         return tuple(
             (language, text)
             for language in document.languages
-            for text in (document.subject[language], *(one.heading for one in document.sections[language]))
+            for text in (
+                document.subject[language],
+                *(section.heading for section in document.sections[language]),
+            )
         )
 
     @cached_property
@@ -173,31 +179,31 @@ class CheckContext:
         return self.given.document.languages
 
     def of(self, language: str) -> tuple[Passage, ...]:
-        """The passages in one language."""
-        return tuple(one for one in self.passages if one.language == language)
+        """Return the passages in one language."""
+        return tuple(passage for passage in self.passages if passage.language == language)
 
 
 def _is_still(clause: str, text: str) -> bool:
-    """Whether *text* is mostly the clause's; what fills its places may be longer than its own words."""
-    pieces = [one for one in SLOT.split(clause)[::2] if one]  # the odd ones are the places' names
-    kept = sum(len(one) for one in pieces if one in text)
-    return 100 * kept >= ALIKE * max(1, sum(map(len, pieces))) or fuzz.ratio(clause, text) >= ALIKE
+    """Return True if *text* mostly matches the clause, even if long values fill its placeholders."""
+    pieces = [piece for piece in SLOT.split(clause)[::2] if piece]  # The odd items are placeholder names.
+    matched = sum(len(piece) for piece in pieces if piece in text)
+    return 100 * matched >= ALIKE * max(1, sum(map(len, pieces))) or fuzz.ratio(clause, text) >= ALIKE
 
 
 def _all_words(source: str) -> str:
-    """A paragraph's words, its footnotes in brackets: what they say counts too."""
-    return "".join(f" ({one.text})" if one.kind is SpanKind.note else one.text for one in spans(source))
+    """Strip markup and inline the footnotes in brackets, so that they are checked too."""
+    return "".join(f" ({span.text})" if span.kind is SpanKind.note else span.text for span in spans(source))
 
 
 def line_item(
     code: str, standing: Severity, sentence: LazyMessage, line: tuple[str, str], fix: str = "text"
 ) -> CheckResult:
-    """An item about the subject or a heading (`CheckContext.lines`)."""
+    """Return a check result located at the subject or a heading (see `CheckContext.lines`)."""
     return CheckResult(code, standing, sentence, fix, msg("“%(text)s”", text=line[1]), line[0])
 
 
 def folded(text: str) -> str:
-    """*text* as the patterns want it: NFKC, small letters, straight apostrophes, one space."""
+    """Normalize *text* for matching: NFKC, lower case, straight apostrophes and single spaces."""
     return " ".join(unicodedata.normalize("NFKC", text).replace("’", "'").lower().split())
 
 
@@ -208,23 +214,23 @@ def _words() -> dict[str, Any]:
 
 @lru_cache(maxsize=256)
 def pattern(name: str, language: str) -> re.Pattern[str] | None:
-    """The pattern of ``strength.toml`` called *name* (``laws.jp``) for *language*; None if it has none."""
+    """Return the pattern *name* (such as ``laws.jp``) for *language* from ``strength.toml``, or None."""
     value: Any = _words()
     for key in name.split("."):
         value = value.get(key, {})
-    found = value.get(language.partition("-")[0], value.get("any"))
-    return re.compile(found) if found else None
+    regex = value.get(language.partition("-")[0], value.get("any"))
+    return re.compile(regex) if regex else None
 
 
 def matches(name: str, passage: Passage) -> bool:
-    """Whether the passage has the words of *name*; in a language without a list it is taken to have them."""
-    found = pattern(name, passage.language)
-    return found is None or bool(found.search(passage.text))
+    """Return True if the passage matches the pattern *name*, or if its language has no such pattern."""
+    regex = pattern(name, passage.language)
+    return regex is None or bool(regex.search(passage.text))
 
 
 @dataclass(frozen=True)
 class Admission:
-    """Words by which a letter admits or waives something, as the list has them."""
+    """A pattern for wording that admits something or waives a right."""
 
     language: str
     pattern: re.Pattern[str]
@@ -233,8 +239,8 @@ class Admission:
 
 @lru_cache(maxsize=1)
 def admissions() -> tuple[Admission, ...]:
-    """The list of words that admit or waive."""
+    """Return the admission and waiver patterns from ``strength.toml``."""
     return tuple(
-        Admission(one["language"], re.compile(one["pattern"]), Severity(one["weigh"]))
-        for one in _words()["admits"]
+        Admission(entry["language"], re.compile(entry["pattern"]), Severity(entry["weigh"]))
+        for entry in _words()["admits"]
     )

@@ -1,4 +1,4 @@
-"""Use cases of the readiness check: what a letter's text is looked at with, and what counsel is asked."""
+"""Run the readiness checks on a letter, and submit its flagged passages to counsel."""
 
 from __future__ import annotations
 
@@ -25,15 +25,19 @@ from portal.members import service as members
 def looked_at(
     session: Session, act: Actor, *, letter: LetterView, document: Document, due: date | None = None
 ) -> tuple[CheckResult, ...]:
-    """Everything that was looked at in *document*, a text of *letter*; for other rooms (no access check).
+    """Run all readiness checks on *document*, a version of *letter*. The caller checks access.
 
-    *due* is the last day of the vote that is planned. A supplement's text is out already: it cannot be
-    mended, and its deadlines may have passed.
+    *due* is the last day of the planned vote. Supplements are not checked: their text is already issued and
+    cannot be fixed, and its deadlines may have passed.
     """
     if letter.supplements:
         return ()
     campaign = campaigns.get(session, act, letter.campaign_id)
-    joined = [one.member_id for one in campaigns.participants(session, campaign.id) if one.state == "joined"]
+    joined = [
+        participant.member_id
+        for participant in campaigns.participants(session, campaign.id)
+        if participant.state == "joined"
+    ]
     brief = briefs.from_json(letter.brief)
     decided = holds.decisions(session, holds.LETTER, letter.id)
     return checks.check(
@@ -42,27 +46,27 @@ def looked_at(
             brief=brief,
             association=members.association(session).names,
             origins=letter.origins,
-            clauses={one.id: one for one in clauses_now(session)},
-            exhibits=frozenset(one.number for one in evidence.exhibits(session, campaign.id)),
-            members=tuple(one.names for one in members.roll_members(session, joined)),
+            clauses={clause.id: clause for clause in clauses_now(session)},
+            exhibits=frozenset(exhibit.number for exhibit in evidence.exhibits(session, campaign.id)),
+            members=tuple(member.names for member in members.roll_members(session, joined)),
             country=country_of(campaign.addressee.get("address") or brief.addressee.address),
             today=act.at.date(),
             due=due,
-            cleared=frozenset(text for text, one in decided.items() if one.is_clear),
-            asked=frozenset(text for text, one in decided.items() if one.decision is None),
-            refused={text: one.reason or "" for text, one in decided.items() if one.decision == "refused"},
+            cleared=frozenset(text for text, hold in decided.items() if hold.is_clear),
+            asked=frozenset(text for text, hold in decided.items() if hold.decision is None),
+            refused={text: hold.reason or "" for text, hold in decided.items() if hold.decision == "refused"},
         )
     )
 
 
 def draft_items(session: Session, act: Actor, *, letter_id: str) -> tuple[CheckResult, ...]:
-    """The check of the working copy. Raises `Invalid` where that is no document yet."""
+    """Run the readiness checks on the working copy. Raises `ValidationError` if it is invalid."""
     document = service.draft(session, act, letter_id=letter_id)
     return looked_at(session, act, letter=service.letter_of(session, letter_id), document=document)
 
 
 def ask_counsel(session: Session, act: Actor, *, letter_id: str) -> int:
-    """Have counsel look at the working copy's words that could touch competition law; how many texts wait."""
+    """Hold the working copy's flagged passages for counsel, and return how many are not cleared."""
     require_permission(act, Permission.text_edit)
     document = service.draft(session, act, letter_id=letter_id)
     campaign_id = service.letter_of(session, letter_id).campaign_id
@@ -78,4 +82,4 @@ def ask_counsel(session: Session, act: Actor, *, letter_id: str) -> int:
         )
         for language, text in holds.texts_of(document)
     ]
-    return sum(one is not None for one in held)
+    return sum(hold is not None for hold in held)
