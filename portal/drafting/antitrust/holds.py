@@ -1,4 +1,4 @@
-"""The competition-law gate: words that competitors must not share wait here until counsel has seen them."""
+"""Hold text flagged under competition (antitrust) law until counsel has reviewed it."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ from portal.drafting.models import WordingDecision, WordingHold
 from portal.drafting.text.document import Document
 
 LETTER: Final = "letter"
-"""The kind of thing that a letter's own text is."""
+"""The ``kind`` of a hold on a letter's text, as opposed to a comment or proposal."""
 MAX_REASON: Final = 2_000
-"""Characters of counsel's reason."""
+"""Maximum length of counsel's reason, in characters."""
 
 
 @dataclass(frozen=True)
 class HoldView:
-    """Words that wait for counsel, or were decided on; times in UTC, ``decision`` None while they wait."""
+    """A held text and counsel's decision, which is None while pending. Times are in UTC."""
 
     id: str
     kind: str
@@ -52,12 +52,12 @@ class HoldView:
 
     @property
     def concerns(self) -> tuple[Concern, ...]:
-        """Everything the words could mean, each once."""
-        return tuple(dict.fromkeys(one for finding in self.findings for one in finding.concerns))
+        """The distinct concerns raised by the text."""
+        return tuple(dict.fromkeys(concern for finding in self.findings for concern in finding.concerns))
 
     @property
     def pieces(self) -> Iterator[tuple[str, bool]]:
-        """The text in pieces, each with whether it is among the words found."""
+        """The text split into (fragment, is flagged) pairs, for highlighting."""
         end = 0
         for finding in self.findings:
             yield self.text[end : finding.start], False
@@ -69,10 +69,10 @@ class HoldView:
 def hold(
     session: Session, act: Actor, *, kind: str, thing_id: str, campaign_id: str, text: str, language: str
 ) -> HoldView | None:
-    """Have counsel look at *text* where it could touch competition law; None where it is clear.
+    """Hold *text* for counsel if screening flags it. Return None if it is not flagged or already cleared.
 
-    Part of the use case that stores the text, which has checked who may. The same text of the same thing is
-    asked once: cleared, it stays clear; refused, it stays refused.
+    The caller stores the text and checks access. Idempotent: the same text on the same object is submitted
+    once, and keeps its decision.
     """
     findings = touched(text, language)
     if not findings:
@@ -87,7 +87,7 @@ def hold(
             digest=_digest(text),
             text=text,
             language=language,
-            findings=[one.as_json() for one in findings],
+            findings=[finding.as_json() for finding in findings],
             asked_at=act.at,
             asked_by=act.person_id,
             asked_by_name=act.person_name,
@@ -100,7 +100,7 @@ def hold(
 
 
 def is_clear(session: Session, kind: str, thing_id: str, text: str) -> bool:
-    """Whether *text* may be shown and used: nothing is found in it, or counsel cleared it for this thing."""
+    """Return True if *text* is not flagged, or counsel has cleared it for this object."""
     if not touched(text, ""):
         return True
     row = _row(session, kind, thing_id, text)
@@ -108,7 +108,7 @@ def is_clear(session: Session, kind: str, thing_id: str, text: str) -> bool:
 
 
 def decisions(session: Session, kind: str, thing_id: str) -> dict[str, HoldView]:
-    """What became of the texts of one thing that counsel was asked about, by text."""
+    """Return the holds on one letter, comment or proposal, keyed by text."""
     rows = session.scalars(
         sa.select(WordingHold).where(WordingHold.kind == kind, WordingHold.thing_id == thing_id)
     )
@@ -116,7 +116,7 @@ def decisions(session: Session, kind: str, thing_id: str) -> dict[str, HoldView]
 
 
 def texts_of(document: Document) -> Iterator[tuple[str, str]]:
-    """Every text of a letter that is looked at, its language before it."""
+    """Yield (language, text) for the subject and for every heading and block of a letter."""
     for language in document.languages:
         yield language, document.subject[language]
         for section in document.sections[language]:
@@ -125,47 +125,47 @@ def texts_of(document: Document) -> Iterator[tuple[str, str]]:
 
 
 def require_clear(session: Session, letter_id: str, document: Document) -> None:
-    """Members, who are competitors, read what is published: raises `Conflict` while words are not clear."""
-    found = [text for language, text in texts_of(document) if touched(text, language)]
-    if not found:
+    """Raise `Conflict` if flagged text is not cleared. Published revisions are read by competitors."""
+    flagged = [text for language, text in texts_of(document) if touched(text, language)]
+    if not flagged:
         return
     decided = decisions(session, LETTER, letter_id)
-    stopped = [text for text in found if text not in decided or not decided[text].is_clear]
-    if stopped:
+    blocked = [text for text in flagged if text not in decided or not decided[text].is_clear]
+    if blocked:
         raise Conflict(
             msg_plural(
                 "%(n)s passage could touch competition law. Counsel clears it before members read it.",
                 "%(n)s passages could touch competition law. Counsel clears them before members read them.",
-                len(stopped),
+                len(blocked),
             )
         )
 
 
 def holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
-    """All words of a campaign that wait or were decided on: first what waits, the oldest first."""
+    """Return a campaign's holds, pending ones first, and otherwise oldest first."""
     require_permission(act, Permission.comment_moderate)
     rows = session.scalars(
         sa.select(WordingHold)
         .where(WordingHold.campaign_id == campaign_id)
         .order_by(WordingHold.asked_at, WordingHold.id)
     )
-    return tuple(sorted((_view(row) for row in rows), key=lambda one: one.decision is not None))
+    return tuple(sorted((_view(row) for row in rows), key=lambda view: view.decision is not None))
 
 
 def waiting(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
-    """The words of a campaign that wait for counsel, the oldest first."""
-    return tuple(one for one in holds(session, act, campaign_id=campaign_id) if one.decision is None)
+    """Return a campaign's pending holds, oldest first."""
+    return tuple(view for view in holds(session, act, campaign_id=campaign_id) if view.decision is None)
 
 
 @db.cached_query
 def count_waiting(session: Session, campaign_id: str) -> int:
-    """How many texts of a campaign wait for counsel (no access check)."""
+    """Count a campaign's pending holds. No access check."""
     waiting_ = sa.and_(WordingHold.campaign_id == campaign_id, WordingHold.decision.is_(None))
     return session.scalar(sa.select(sa.func.count()).select_from(WordingHold).where(waiting_)) or 0
 
 
 def get(session: Session, act: Actor, *, hold_id: str) -> HoldView:
-    """One text that waits or was decided on. Raises `NotFound`."""
+    """Return a hold, or raise `NotFound`."""
     require_permission(act, Permission.comment_moderate)
     row = session.get(WordingHold, hold_id)
     if row is None:
@@ -174,9 +174,9 @@ def get(session: Session, act: Actor, *, hold_id: str) -> HoldView:
 
 
 def decide(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: str) -> HoldView:
-    """Counsel clears or refuses the words, with a reason; a later decision replaces an earlier one.
+    """Record that counsel clears or refuses the text, replacing any earlier decision.
 
-    Raises `NotFound`, and `ValidationError` without a reason.
+    Raises `NotFound`, or `ValidationError` if the reason is missing or too long.
     """
     require_permission(act, Permission.wording_clear)
     row = db.lock(session, WordingHold, hold_id)
@@ -193,7 +193,7 @@ def decide(session: Session, act: Actor, *, hold_id: str, clear: bool, reason: s
     return _view(row)
 
 
-# --- inside ---------------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def _digest(text: str) -> str:
@@ -216,7 +216,7 @@ def _view(row: WordingHold) -> HoldView:
         campaign_id=row.campaign_id,
         text=row.text,
         language=row.language,
-        findings=tuple(from_json(one) for one in row.findings),
+        findings=tuple(from_json(finding) for finding in row.findings),
         asked_at=row.asked_at,
         asked_by_name=row.asked_by_name,
         decision=row.decision,

@@ -1,7 +1,7 @@
-"""Words that competitors must not share without a lawyer's look: prices, terms, boycott, refusal … Pure.
+"""Screen text for competition-law (antitrust) risks, such as price fixing, boycotts and refusal to deal.
 
-The phrases stand in ``competition.toml``, each with its reason. A finding says that counsel looks first, not
-that anything is forbidden.
+The phrases and the reason for each are in ``screening.toml``. A finding means only that counsel must review
+the text, not that it is unlawful.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _PLAINER: Final = {"’": "'", "‘": "'", "‐": "-", "‑": "-", "–": "-", "
 
 
 class Concern(StrEnum):
-    """What words could mean."""
+    """A competition-law risk that a phrase may indicate."""
 
     prices = "prices"
     terms = "terms"
@@ -45,24 +45,28 @@ MEANINGS: Final[Mapping[Concern, LazyMessage]] = {
 
 @dataclass(frozen=True)
 class Finding:
-    """Words found: characters ``start`` to ``end`` of the text, and what they could mean."""
+    """A flagged range of characters, ``start`` to ``end``, and the concerns that it raises."""
 
     start: int
     end: int
     concerns: tuple[Concern, ...]
 
     def as_json(self) -> dict[str, Any]:
-        return {"start": self.start, "end": self.end, "concerns": [one.value for one in self.concerns]}
+        return {
+            "start": self.start,
+            "end": self.end,
+            "concerns": [concern.value for concern in self.concerns],
+        }
 
 
 def from_json(value: Mapping[str, Any]) -> Finding:
-    """The finding of `Finding.as_json`."""
-    return Finding(value["start"], value["end"], tuple(Concern(one) for one in value["concerns"]))
+    """Build a finding from the output of `ScreeningFinding.as_json`."""
+    return Finding(value["start"], value["end"], tuple(Concern(concern) for concern in value["concerns"]))
 
 
 @dataclass(frozen=True)
 class _Phrase:
-    """A pattern of the list; without concerns it is one of words that are left alone."""
+    """A pattern from the phrase list. One without concerns is an exception that suppresses findings."""
 
     language: str
     pattern: re.Pattern[str]
@@ -75,71 +79,75 @@ def _phrases() -> tuple[_Phrase, ...]:
     parts: dict[str, str] = value["parts"]
 
     def compiled(pattern: str, language: str) -> re.Pattern[str]:
-        filled = re.sub(r"\{([a-z]+)\}", lambda found: parts[found[1]], pattern)
+        filled = re.sub(r"\{([a-z]+)\}", lambda match: parts[match[1]], pattern)
         return re.compile(rf"(?<![a-z])(?:{filled})(?![a-z])" if language == "en" else filled)
 
     return tuple(
         _Phrase(
-            one["language"],
-            compiled(one["pattern"], one["language"]),
-            tuple(Concern(name) for name in one.get("concerns", ())),
+            entry["language"],
+            compiled(entry["pattern"], entry["language"]),
+            tuple(Concern(name) for name in entry.get("concerns", ())),
         )
-        for one in (*value["phrases"], *value["quiet"])
+        for entry in (*value["phrases"], *value["quiet"])
     )
 
 
 @lru_cache(maxsize=2048)
 def touched(text: str, language: str) -> tuple[Finding, ...]:
-    """The words of *text* that counsel has to see, in their order; none overlaps another.
+    """Return the ranges of *text* that counsel must review, in order and without overlaps.
 
-    People mix languages, so all lists are looked at; *language* (BCP 47) says whose words are named where
-    phrases of two languages overlap.
+    The phrase lists of all languages apply, because people mix languages. Where matches overlap, the concerns
+    for *language* (BCP 47) come first.
     """
     plain, places = _folded(text)
-    own = language.partition("-")[0]
-    found: list[tuple[bool, int, int, tuple[Concern, ...]]] = []
-    quiet: list[tuple[int, int]] = []
+    base_language = language.partition("-")[0]
+    hits: list[tuple[bool, int, int, tuple[Concern, ...]]] = []
+    exceptions: list[tuple[int, int]] = []
     for phrase in _phrases():
-        for one in phrase.pattern.finditer(plain):
+        for hit in phrase.pattern.finditer(plain):
             if phrase.concerns:
-                found.append((phrase.language != own, one.start(), one.end(), phrase.concerns))
+                hits.append((phrase.language != base_language, hit.start(), hit.end(), phrase.concerns))
             else:
-                quiet.append(one.span())
-    heard = [one for one in found if not any(start < one[2] and one[1] < end for start, end in quiet)]
+                exceptions.append(hit.span())
+    unsuppressed = [
+        hit for hit in hits if not any(start < hit[2] and hit[1] < end for start, end in exceptions)
+    ]
     return tuple(
-        Finding(places[start][0], places[end - 1][1], concerns) for start, end, concerns in _apart(heard)
+        Finding(places[start][0], places[end - 1][1], concerns)
+        for start, end, concerns in _apart(unsuppressed)
     )
 
 
 def _apart(
-    found: Sequence[tuple[bool, int, int, tuple[Concern, ...]]],
+    hits: Sequence[tuple[bool, int, int, tuple[Concern, ...]]],
 ) -> Iterator[tuple[int, int, tuple[Concern, ...]]]:
-    """Overlapping findings as one, with what any of them could mean; the own language's meaning first."""
+    """Merge overlapping matches and combine their concerns, those of the text's own language first."""
     group: list[tuple[bool, int, int, tuple[Concern, ...]]] = []
     end = -1
-    for one in [*sorted(found, key=lambda one: one[1:3]), None]:
-        if group and (one is None or one[1] >= end):
-            concerns = dict.fromkeys(name for some in sorted(group) for name in some[3])
+    for hit in [*sorted(hits, key=lambda hit: hit[1:3]), None]:
+        if group and (hit is None or hit[1] >= end):
+            concerns = dict.fromkeys(name for grouped in sorted(group) for name in grouped[3])
             yield group[0][1], end, tuple(concerns)
             group, end = [], -1
-        if one is not None:
-            group.append(one)
-            end = max(end, one[2])
+        if hit is not None:
+            group.append(hit)
+            end = max(end, hit[2])
 
 
 def _folded(text: str) -> tuple[str, list[tuple[int, int]]]:
-    """*text* as the patterns want it, and for each of its characters where it stands in *text*.
+    """Normalize *text* for matching, and return each resulting character's range in the original.
 
-    Width, case, invisible characters, emphasis and line breaks must not hide a phrase.
+    Character width, case, invisible characters, emphasis and line breaks must not hide a phrase.
     """
     result: list[str] = []
     places: list[tuple[int, int]] = []
-    for found in re.finditer(r"[\s\S][\uff9e\uff9f]*", text):  # half-width kana with their marks
-        if found[0] in {"*", "\\"} or unicodedata.category(found[0][0]) == "Cf":
+    # Keep half-width kana with their voicing marks.
+    for match in re.finditer(r"[\s\S][\uff9e\uff9f]*", text):
+        if match[0] in {"*", "\\"} or unicodedata.category(match[0][0]) == "Cf":
             continue
-        for one in unicodedata.normalize("NFKC", _PLAINER.get(found[0], found[0])).lower():
-            if one.isspace() and (not result or result[-1] == " " or result[-1] > "\u2e80"):
+        for char in unicodedata.normalize("NFKC", _PLAINER.get(match[0], match[0])).lower():
+            if char.isspace() and (not result or result[-1] == " " or result[-1] > "\u2e80"):
                 continue
-            result.append(" " if one.isspace() else one)
-            places.append(found.span())
+            result.append(" " if char.isspace() else char)
+            places.append(match.span())
     return "".join(result), places
