@@ -1,4 +1,4 @@
-"""Pages for the draft, its revisions and discussion. Importing a module adds its routes to the blueprint."""
+"""Views for drafts, revisions and discussions. Importing a module registers its routes."""
 
 from portal.drafting.views import (
     clauses,

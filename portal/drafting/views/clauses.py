@@ -1,4 +1,4 @@
-"""Pages of the clause library: the table, a clause with its versions, writing one, counsel's release."""
+"""Views for listing, reading, editing and releasing clauses."""
 
 from __future__ import annotations
 
@@ -44,20 +44,20 @@ WORDS = {
 
 @dataclass(frozen=True)
 class Changed:
-    """What a version changed in one language, as a line of a redline."""
+    """A version's changes in one language, rendered like a redline row."""
 
     pieces: tuple[redline.Piece, ...]
 
 
 @route(bp, "/clauses", Permission.clause_read)
 def clauses() -> ResponseReturnValue:
-    """The library as a table."""
+    """List the clause library."""
     table = listing(SPEC)
-    found = shown(table.wanted, db.read(library.entries, current_actor()))
+    page = shown(table.wanted, db.read(library.entries, current_actor()))
     return render_template(
         "drafting/clauses.html",
-        entries=found.rows,
-        table=table.of(found),
+        entries=page.rows,
+        table=table.of(page),
         newest=newest,
         beginning=beginning,
         **WORDS,
@@ -66,13 +66,13 @@ def clauses() -> ResponseReturnValue:
 
 @route(bp, "/clauses/<clause_id>", Permission.clause_read)
 def clause(clause_id: str) -> ResponseReturnValue:
-    """A clause: its text, what it rests on, who answers for it, its versions."""
+    """Show a clause with its legal basis, review status and versions."""
     return _clause(clause_id, ReasonForm())
 
 
 @route(bp, "/clauses/<clause_id>/decision", Permission.clause_release, methods=("POST",))
 def decide_clause(clause_id: str) -> ResponseReturnValue:
-    """Counsel releases the words that were on the screen, or takes the release back."""
+    """Release the wording that counsel reviewed, or withdraw its release."""
     form = ReasonForm()
     if not form.validate_on_submit():
         return _clause(clause_id, form)
@@ -84,8 +84,8 @@ def decide_clause(clause_id: str) -> ResponseReturnValue:
         digest=request.form.get("shown", ""),
         reason=form.reason.data,
     )
-    said = msg("Released: letters may have this clause.") if release else msg("The release is taken back.")
-    return flash_and_redirect(said, "drafting.clause", clause_id=clause_id)
+    message = msg("Released: letters may have this clause.") if release else msg("The release is taken back.")
+    return flash_and_redirect(message, "drafting.clause", clause_id=clause_id)
 
 
 def _clause(clause_id: str, form: ReasonForm) -> ResponseReturnValue:
@@ -105,7 +105,7 @@ def _clause(clause_id: str, form: ReasonForm) -> ResponseReturnValue:
 
 
 def _changes(versions: tuple[Version, ...]) -> dict[int, dict[str, Changed]]:
-    """By version, what it changed in each language; the first has changed nothing."""
+    """Return the diffs by version number and language. The first version has none."""
     return {
         new.number: {
             code: Changed(redline.diff(old.clause.text.get(code, ""), new.clause.text.get(code, "")))
@@ -115,28 +115,28 @@ def _changes(versions: tuple[Version, ...]) -> dict[int, dict[str, Changed]]:
     }
 
 
-# --- writing --------------------------------------------------------------------------------------
+# --- Editing ---
 
 
 @route(bp, "/clauses/new", Permission.clause_edit, methods=("GET", "POST"))
 def new_clause() -> ResponseReturnValue:
-    """Write a clause of the association's own."""
+    """Create a custom clause."""
     form = ClauseForm()
     form.offer()
     if request.method == "GET":
-        form.tones.data = [one.value for one in TONE_WORDS]
+        form.tones.data = [tone.value for tone in TONE_WORDS]
     return _write(form, None)
 
 
 @route(bp, "/clauses/<clause_id>/edit", Permission.clause_edit, methods=("GET", "POST"))
 def edit_clause(clause_id: str) -> ResponseReturnValue:
-    """Write the next version of a clause."""
+    """Create the next version of a clause."""
     history = db.read(library.history, current_actor(), clause_id=clause_id)
     form = ClauseForm()
     form.offer()
     if request.method == "GET":
         form.show(history.newest.clause, history.newest.number)
-    form.id.data = clause_id  # a clause keeps its name, whatever is sent
+    form.id.data = clause_id  # The id cannot be changed, whatever is submitted.
     return _write(form, history)
 
 
@@ -153,8 +153,8 @@ def _write(form: ClauseForm, history: library.History | None) -> ResponseReturnV
         except Conflict as error:
             conflict = error
         else:
-            said = msg("Written. Letters may have it once counsel has released it.")
-            return flash_and_redirect(said, "drafting.clause", clause_id=clause.id)
+            message = msg("Written. Letters may have it once counsel has released it.")
+            return flash_and_redirect(message, "drafting.clause", clause_id=clause.id)
     page = render_template(
         "drafting/edit_clause.html",
         form=form,
@@ -162,6 +162,6 @@ def _write(form: ClauseForm, history: library.History | None) -> ResponseReturnV
         problems=problems,
         conflict=conflict,
         codes=languages_first(LANGUAGES, language()),
-        filled=" ".join(f"{{{one}}}" for one in sorted(SLOTS)),
+        filled=" ".join(f"{{{slot}}}" for slot in sorted(SLOTS)),
     )
     return page, 409 if conflict else 422 if form.errors or problems else 200

@@ -1,4 +1,4 @@
-"""All comments and proposals of a letter, what is done with them, and who may write to whom."""
+"""Views for listing and acting on a letter's comments and proposals, and for discussion settings."""
 
 from __future__ import annotations
 
@@ -36,36 +36,36 @@ from portal.web.responses import flash_and_redirect
 Said = ThreadView | ProposalView
 
 _STATES: Final[dict[str, tuple[LazyMessage, Callable[[Said], bool]]]] = {
-    "open": (msg("Open"), lambda one: one.is_open),
-    "share": (msg("Waits to be let through"), lambda one: one.is_waiting),
-    "counsel": (msg("Waits for counsel"), lambda one: one.is_held),
-    "done": (msg("Done"), lambda one: not one.is_open),
+    "open": (msg("Open"), lambda item: item.is_open),
+    "share": (msg("Waits to be let through"), lambda item: item.is_waiting),
+    "counsel": (msg("Waits for counsel"), lambda item: item.is_held),
+    "done": (msg("Done"), lambda item: not item.is_open),
 }
 
 
 @route(bp, "/drafts/<letter_id>/comments", Permission.comment_read)
 def discussion(letter_id: str) -> ResponseReturnValue:
-    """The letter's comments and proposals, in the order of its latest text."""
+    """List the letter's comments and proposals, open ones first, in the order of the latest revision."""
     act = current_actor()
     letter = db.read(service.letter, act, letter_id=letter_id)
     if letter.latest is None:
         raise NotFound
     revision = db.read(service.revision, act, revision_id=letter.latest.id)
-    said: list[Said] = [
+    items: list[Said] = [
         *db.read(comments.threads, act, revision_id=revision.id),
         *db.read(proposals.proposals, act, revision_id=revision.id),
     ]
     places = _order(revision)
-    said.sort(key=lambda one: (not one.is_open, places.get(one.place or ("?", ""), len(places))))
-    table = listing(_spec(revision, said))
-    shown = arranged(table.spec, table.wanted, _chosen(said, table.wanted.chosen), {"place": lambda _one: 0})
+    items.sort(key=lambda item: (not item.is_open, places.get(item.place or ("?", ""), len(places))))
+    table = listing(_spec(revision, items))
+    page = arranged(table.spec, table.wanted, _chosen(items, table.wanted.chosen), {"place": lambda _one: 0})
     return render_template(
         "drafting/discussion.html",
         letter=letter,
         revision=revision,
-        said=shown.rows,
-        table=table.of(shown),
-        some=bool(said),
+        said=page.rows,
+        table=table.of(page),
+        some=bool(items),
         address=request.full_path.rstrip("?"),
         headings=_headings(revision),
         how=db.read(policy.rules, act, campaign_id=letter.campaign_id),
@@ -73,7 +73,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
 
 
 def _order(revision: RevisionView) -> dict[tuple[str, str], int]:
-    """The places of a text, in the order of reading."""
+    """Map each passage's location to its position in reading order."""
     places = [("", "")]
     for section in revision.document.sections[revision.document.languages[0]]:
         places += [(section.id, ""), *((section.id, block.id) for block in section.blocks)]
@@ -81,21 +81,21 @@ def _order(revision: RevisionView) -> dict[tuple[str, str], int]:
 
 
 def _headings(revision: RevisionView) -> dict[str, str]:
-    """The headings of the sections by id, in the reader's language where the letter has it."""
-    shown = revision.document.languages
-    code = language() if language() in shown else shown[0]
-    return {one.id: one.heading for one in revision.document.sections[code]}
+    """Return the section headings by id, in the user's language if the letter has it."""
+    languages = revision.document.languages
+    code = language() if language() in languages else languages[0]
+    return {section.id: section.heading for section in revision.document.sections[code]}
 
 
 def _spec(revision: RevisionView, said: Sequence[Said]) -> Spec:
-    """The filters: how it stands, whose it is (for staff), in which section."""
+    """Build the table definition, with filters for state, member (staff only) and section."""
     members = {
         author.member_id: text_in(author.member or {}, language())
-        for one in said
-        for author in one.authors
+        for item in said
+        for author in item.authors
         if author.member_id and current_actor().is_staff
     }
-    by_name = tuple(sorted(members.items(), key=lambda one: one[1]))
+    by_name = tuple(sorted(members.items(), key=lambda item: item[1]))
     return Spec(
         columns=(Column("place", msg("Passage")),),
         sort="place",
@@ -109,28 +109,28 @@ def _spec(revision: RevisionView, said: Sequence[Said]) -> Spec:
 
 
 def _chosen(said: Sequence[Said], chosen: Any) -> list[Said]:
-    """Those that the filters ask for."""
+    """Return the items that match the selected filters."""
     return [
-        one
-        for one in said
-        if ("state" not in chosen or _STATES[chosen["state"]][1](one))
-        and ("member" not in chosen or chosen["member"] in {author.member_id for author in one.authors})
-        and ("section" not in chosen or (one.place is not None and one.place[0] == chosen["section"]))
+        item
+        for item in said
+        if ("state" not in chosen or _STATES[chosen["state"]][1](item))
+        and ("member" not in chosen or chosen["member"] in {author.member_id for author in item.authors})
+        and ("section" not in chosen or (item.place is not None and item.place[0] == chosen["section"]))
     ]
 
 
-# --- what is done with them -----------------------------------------------------------------------
+# --- Actions ---
 
 
 def _back(sentence: LazyMessage) -> ResponseReturnValue:
-    """To the page whose button it was, with its filters."""
+    """Flash *sentence* and redirect to the originating page, preserving its filters."""
     flash(sentence.render(language()), "done")
     return redirect(local_path(request.form.get("back")) or url_for("desk.home"), 303)
 
 
 @route(bp, "/comments/<comment_id>/answer", Permission.comment_write, methods=("POST",))
 def answer(comment_id: str) -> ResponseReturnValue:
-    """Answer a comment."""
+    """Reply to a comment."""
     audience = Audience.participants if request.form.get("audience") == "participants" else Audience.staff
     text = request.form.get("text", "")
     db.run(comments.answer, current_actor(), comment_id=comment_id, text=text, audience=audience)
@@ -139,28 +139,28 @@ def answer(comment_id: str) -> ResponseReturnValue:
 
 @route(bp, "/comments/<comment_id>/resolve", Permission.comment_write, methods=("POST",))
 def resolve(comment_id: str) -> ResponseReturnValue:
-    """Nothing is left to do about a thread."""
+    """Resolve a thread."""
     db.run(comments.resolve, current_actor(), comment_id=comment_id)
     return _back(msg("Marked as done. Whoever has more to say can open it again."))
 
 
 @route(bp, "/comments/<comment_id>/reopen", Permission.comment_write, methods=("POST",))
 def reopen(comment_id: str) -> ResponseReturnValue:
-    """Something is to be done about a thread again."""
+    """Reopen a thread."""
     db.run(comments.reopen, current_actor(), comment_id=comment_id)
     return _back(msg("The comment is open again."))
 
 
 @route(bp, "/comments/<comment_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_comment(comment_id: str) -> ResponseReturnValue:
-    """Take an own comment back."""
+    """Withdraw one of the actor's member's comments."""
     db.run(comments.withdraw, current_actor(), comment_id=comment_id)
     return _back(msg("Your comment is withdrawn."))
 
 
 @route(bp, "/comments/<comment_id>/moderate", Permission.comment_moderate, methods=("POST",))
 def moderate_comment(comment_id: str) -> ResponseReturnValue:
-    """Let members read a comment, or keep it to the secretariat."""
+    """Share a comment with the participants, or withhold it."""
     let, reason = "let" in request.form, request.form.get("reason", "")
     db.run(comments.moderate, current_actor(), comment_id=comment_id, let=let, reason=reason)
     return _back(_moderated(let=let))
@@ -168,7 +168,7 @@ def moderate_comment(comment_id: str) -> ResponseReturnValue:
 
 @route(bp, "/proposals/<proposal_id>/moderate", Permission.comment_moderate, methods=("POST",))
 def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
-    """Let members read a proposal, or keep it to the secretariat."""
+    """Share a proposal with the participants, or withhold it."""
     let, reason = "let" in request.form, request.form.get("reason", "")
     db.run(proposals.moderate, current_actor(), proposal_id=proposal_id, let=let, reason=reason)
     return _back(_moderated(let=let))
@@ -182,21 +182,21 @@ def _moderated(*, let: bool) -> LazyMessage:
 
 @route(bp, "/proposals/<proposal_id>/withdraw", Permission.comment_write, methods=("POST",))
 def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
-    """Take an own proposal back."""
+    """Withdraw one of the actor's member's proposals."""
     db.run(proposals.withdraw, current_actor(), proposal_id=proposal_id)
     return _back(msg("Your proposal is withdrawn."))
 
 
 @route(bp, "/proposals/<proposal_id>/decline", Permission.proposal_decide, methods=("POST",))
 def decline(proposal_id: str) -> ResponseReturnValue:
-    """Leave the text as it is."""
+    """Decline a proposal."""
     db.run(proposals.decline, current_actor(), proposal_id=proposal_id, reason=request.form.get("reason", ""))
     return _back(msg("Declined. Whoever proposed it is told why."))
 
 
 @route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
 def accept(proposal_id: str) -> ResponseReturnValue:
-    """Take the wording as it is proposed; where the passage moved on, both texts are shown."""
+    """Accept a proposal as written. If the passage has changed since, show both texts instead."""
     try:
         db.run(proposals.accept, current_actor(), proposal_id=proposal_id)
     except PassageChanged as error:
@@ -208,7 +208,7 @@ _TAKEN: Final = msg("The wording stands in the working copy. Look whether the ot
 
 
 class AdaptForm(Form):
-    """Other words than those proposed."""
+    """The wording to accept instead of the proposed one."""
 
     text = TextAreaField(
         _l("The wording to accept"),
@@ -221,7 +221,7 @@ class AdaptForm(Form):
 
 @route(bp, "/proposals/<proposal_id>/adapt", Permission.proposal_decide, methods=("GET", "POST"))
 def adapt(proposal_id: str) -> ResponseReturnValue:
-    """Take other words than those proposed."""
+    """Accept a proposal with different wording."""
     form = AdaptForm()
     if not form.validate_on_submit():
         return _adapting(proposal_id, form=form if form.is_submitted() else None)
@@ -248,30 +248,30 @@ def _adapting(
     clash: PassageChanged | None = None,
     problems: tuple[Any, ...] = (),
 ) -> ResponseReturnValue:
-    """The page where staff put their own words in the place of the passage as it stands now."""
+    """Render the form in which staff rewrite the passage, next to its current wording."""
     view, now = db.read(proposals.now, current_actor(), proposal_id=proposal_id)
-    shown = form or AdaptForm(None, text=view.after)
-    shown.back.data = local_path(request.values.get("back")) or ""
-    shown.instead_of.data = now or ""  # the next try knows the words that are on this page
+    adapt_form = form or AdaptForm(None, text=view.after)
+    adapt_form.back.data = local_path(request.values.get("back")) or ""
+    adapt_form.instead_of.data = now or ""  # The next submission is checked against the wording shown here.
     revision = db.read(service.revision, current_actor(), revision_id=view.revision_id)
     letter = db.read(service.letter, current_actor(), letter_id=revision.letter_id)
     page = render_template(
         "drafting/adapt.html",
         proposal=view,
         now=now,
-        form=shown,
+        form=adapt_form,
         clash=clash,
         problems=problems,
         letter=letter,
     )
-    return page, 409 if clash else 422 if problems or shown.errors else 200
+    return page, 409 if clash else 422 if problems or adapt_form.errors else 200
 
 
-# --- who may write to whom ------------------------------------------------------------------------
+# --- Discussion settings ---
 
 
 class RulesForm(Form):
-    """How the participants of a campaign discuss its drafts."""
+    """A campaign's discussion settings."""
 
     shared = RadioField(
         _l("What members write for all members"),
@@ -286,11 +286,11 @@ class RulesForm(Form):
 
 @route(bp, "/campaigns/<campaign_id>/discussion", Permission.comment_moderate, methods=("GET", "POST"))
 def rules(campaign_id: str) -> ResponseReturnValue:
-    """Say whether members may write to each other about the drafts of a campaign."""
+    """Set whether members may write to each other about a campaign's drafts."""
     act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
-    how = db.read(policy.rules, act, campaign_id=campaign_id)
-    form = RulesForm(shared=how.shared.value, named=how.named)
+    settings = db.read(policy.rules, act, campaign_id=campaign_id)
+    form = RulesForm(shared=settings.shared.value, named=settings.named)
     if form.validate_on_submit():
         shared = SharedWhen(form.shared.data)
         db.run(policy.set_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data)

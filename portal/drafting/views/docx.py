@@ -1,4 +1,4 @@
-"""A revision as a Word file, and a Word file that comes back: looked at first, then taken."""
+"""Views for exporting a revision to Word, and for previewing and importing the edited file."""
 
 from __future__ import annotations
 
@@ -41,17 +41,17 @@ from portal.web.parameters import name_sent
 from portal.web.responses import as_file, flash_and_redirect
 
 AROUND: Final = 70
-"""Characters of the passage that are shown on each side of a change."""
+"""Number of characters of context shown on each side of a change."""
 
 
 class WordForm(Form):
-    """The file that comes back."""
+    """The upload form for an edited Word file."""
 
     file = FileField(_l("The Word file (.docx)"), render_kw={"accept": ".docx", "required": True})
 
 
 class TakeForm(Heard):
-    """What is taken of the file that was shown: its digest, without "sha256:", and its name."""
+    """The import confirmation, with the previewed file's digest (without "sha256:") and name."""
 
     file = HiddenField(validators=[Regexp(r"[0-9a-f]{64}\Z")])
     name = HiddenField(validators=[Length(max=200)])
@@ -59,7 +59,7 @@ class TakeForm(Heard):
 
 @dataclass(frozen=True)
 class Shown:
-    """A change as the page shows it, with a little of its passage around it."""
+    """An imported change with some surrounding text, for the preview page."""
 
     found: Found
     heading: str
@@ -67,12 +67,12 @@ class Shown:
     behind: str
 
 
-# --- out ------------------------------------------------------------------------------------------
+# --- Export ---
 
 
 @route(bp, "/revisions/<revision_id>.docx", Permission.revision_read)
 def word_file(revision_id: str) -> ResponseReturnValue:
-    """The revision to be edited in Word."""
+    """Download the revision as a Word file."""
     act = current_actor()
     revision = db.read(service.revision, act, revision_id=revision_id)
     letter = db.read(service.letter, act, letter_id=revision.letter_id)
@@ -83,30 +83,30 @@ def word_file(revision_id: str) -> ResponseReturnValue:
     return response
 
 
-# --- back -----------------------------------------------------------------------------------------
+# --- Import ---
 
 
 @route(bp, "/revisions/<revision_id>/word", Permission.comment_write, methods=("GET", "POST"))
 def word(revision_id: str) -> ResponseReturnValue:
-    """Choose a file; then see what is in it. Nothing is proposed before that is confirmed."""
+    """Upload a Word file and preview its contents. Nothing is proposed until the user confirms."""
     act, form = current_actor(), WordForm()
     revision = db.read(service.revision, act, revision_id=revision_id)
-    given = request.files.get("file")
+    upload = request.files.get("file")
     if form.validate_on_submit():
-        data = given.read(package.MAX_BYTES + 1) if given is not None else b""
+        data = upload.read(package.MAX_BYTES + 1) if upload is not None else b""
         try:
             revision = _written_from(act, revision, data)
             _read(revision, data)
         except ValidationError as error:
             return _page(act, revision, form, error.problems), 422
-        name = name_sent(given)
+        name = name_sent(upload)
         digest = _files(act).put(data).removeprefix("sha256:")
         return redirect(url_for(".word", revision_id=revision.id, file=digest, name=name), 303)
     return _page(act, revision, form)
 
 
 def _page(act: Actor, revision: RevisionView, form: WordForm, problems: tuple[FieldError, ...] = ()) -> str:
-    """The form for a file or, where one was given, what is in it."""
+    """Render the upload form, or the preview if a file has been uploaded."""
     letter = db.read(service.letter, act, letter_id=revision.letter_id)
     file, reading = request.args.get("file", ""), None
     if file and not problems:
@@ -127,15 +127,17 @@ def _page(act: Actor, revision: RevisionView, form: WordForm, problems: tuple[Fi
         headings={}
         if reading is None
         else {
-            (one.language, one.place): passage(revision.document, one.language, one.place).heading
-            for one in reading.comments
+            (comment.language, comment.place): passage(
+                revision.document, comment.language, comment.place
+            ).heading
+            for comment in reading.comments
         },
     )
 
 
 @route(bp, "/revisions/<revision_id>/word/take", Permission.comment_write, methods=("POST",))
 def take_word(revision_id: str) -> ResponseReturnValue:
-    """Propose and comment what was chosen of the file; or throw the file away."""
+    """Import the selected changes and comments, or discard the file."""
     act = current_actor()
     revision = db.read(service.revision, act, revision_id=revision_id)
     form = TakeForm().heard_by(_rules(act, revision))
@@ -149,8 +151,8 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         )
     reading = _read(revision, _files(act).get(digest))
     chosen = set(request.form.getlist("take"))
-    changes = [one for number, one in enumerate(reading.changes) if f"change-{number}" in chosen]
-    comments = [one for number, one in enumerate(reading.comments) if f"comment-{number}" in chosen]
+    changes = [change for number, change in enumerate(reading.changes) if f"change-{number}" in chosen]
+    comments = [comment for number, comment in enumerate(reading.comments) if f"comment-{number}" in chosen]
     db.run(
         importer.take,
         act,
@@ -161,12 +163,12 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         file_name=form.name.data,
     )
     _files(act).remove(digest)
-    told = msg("Proposals made: %(n)s. Comments written: %(m)s.", n=len(changes), m=len(comments))
-    return flash_and_redirect(told, ".discussion", letter_id=revision.letter_id)
+    message = msg("Proposals made: %(n)s. Comments written: %(m)s.", n=len(changes), m=len(comments))
+    return flash_and_redirect(message, ".discussion", letter_id=revision.letter_id)
 
 
 def _files(act: Actor) -> FileStore:
-    """Where the member's files wait."""
+    """Return the store for the pending uploads of the actor's member."""
     return Waiting(current_app.extensions["rensho-passing"]).of(act)
 
 
@@ -180,45 +182,45 @@ def _read(revision: RevisionView, data: bytes) -> Reading:
 
 
 def _written_from(act: Actor, revision: RevisionView, data: bytes) -> RevisionView:
-    """The revision of the same letter that the file was written from; *revision* if it does not say."""
+    """Return the revision of this letter that the file was exported from, or *revision* if unknown."""
     digest = reader.written_from(package.opened(data))
     letter = db.read(service.letter, act, letter_id=revision.letter_id)
-    found = next((one.id for one in letter.revisions if one.digest == digest), revision.id)
-    return db.read(service.revision, act, revision_id=found)
+    revision_id = next((summary.id for summary in letter.revisions if summary.digest == digest), revision.id)
+    return db.read(service.revision, act, revision_id=revision_id)
 
 
-# --- what a change looks like ---------------------------------------------------------------------
+# --- Change previews ---
 
 
 def _shown(revision: RevisionView, reading: Reading) -> tuple[Shown, ...]:
-    return tuple(_show(revision, one) for one in reading.changes)
+    return tuple(_show(revision, change) for change in reading.changes)
 
 
-def _show(revision: RevisionView, found: Found) -> Shown:
-    change = found.change
-    there = passage(revision.document, found.language, change.place)
+def _show(revision: RevisionView, imported: Found) -> Shown:
+    change = imported.change
+    target = passage(revision.document, imported.language, change.place)
     behind = ""
     if change.kind is ChangeKind.insert:
         pieces: tuple[Any, ...] = ((Kind.added, change.text),)
     elif change.kind is ChangeKind.remove:
-        pieces = ((Kind.removed, there.source),)
+        pieces = ((Kind.removed, target.source),)
     elif change.kind is ChangeKind.move and change.behind is not None:
-        pieces = ((Kind.same, there.source),)
-        after = passage(revision.document, found.language, change.behind)
+        pieces = ((Kind.same, target.source),)
+        after = passage(revision.document, imported.language, change.behind)
         behind = after.source or after.heading
     else:
-        before, rest = there.source[: change.start], there.source[change.end :]
+        before, rest = target.source[: change.start], target.source[change.end :]
         pieces = (
             (Kind.same, _last_words(before)),
-            (Kind.removed, there.source[change.start : change.end]),
+            (Kind.removed, target.source[change.start : change.end]),
             (Kind.added, change.text),
             (Kind.same, _last_words(rest[::-1])[::-1]),
         )
-    return Shown(found, there.heading, tuple(Piece(*one) for one in pieces if one[1]), behind)
+    return Shown(imported, target.heading, tuple(Piece(*piece) for piece in pieces if piece[1]), behind)
 
 
 def _last_words(text: str) -> str:
-    """The end of *text*, from the beginning of a word where words are apart."""
+    """Return the end of *text*, starting at a word boundary if there is one nearby."""
     if len(text) <= AROUND:
         return text
     end = text[-AROUND:]

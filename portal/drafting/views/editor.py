@@ -1,4 +1,4 @@
-"""Pages of the working copy: two people edit it at once and lose nothing; then it is published."""
+"""Views for editing and publishing the working copy, with autosave and merging of concurrent edits."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class PublishForm(Form):
-    """The note that goes with a revision."""
+    """The note that accompanies a new revision."""
 
     note = TextAreaField(
         _l("What changed and why"),
@@ -42,15 +42,15 @@ class PublishForm(Form):
 
 
 def _line_ends(text: str | None) -> str | None:
-    """As the text is stored: browsers send CR LF."""
+    """Convert line endings to LF, as stored; browsers send CR LF."""
     return text and text.replace("\r\n", "\n")
 
 
 def _edit_form(languages: tuple[str, ...]) -> Any:
-    """For every language the text, and the version of it and its text that the editor began from."""
+    """Build a form class with, for each language, the text and the base version and text for merging."""
 
     class EditForm(Form):
-        """The working copy."""
+        """The working copy in all languages."""
 
     for code in languages:
         label = {"en": _l("English text"), "ja": _l("Japanese text")}.get(code, code)
@@ -68,35 +68,35 @@ def _edit_form(languages: tuple[str, ...]) -> Any:
 
 @route(bp, "/drafts/<letter_id>/edit", Permission.text_edit, methods=("GET", "POST"))
 def edit(letter_id: str) -> ResponseReturnValue:
-    """Edit all languages side by side; see how they will look before saving; be saved while writing."""
+    """Edit all languages side by side, with preview, autosave and merging."""
     act = current_actor()
     view = db.read(service.letter, act, letter_id=letter_id)
-    beside = db.run(presence.present, act, letter_id=letter_id)
+    other_editors = db.run(presence.present, act, letter_id=letter_id)
     if is_by_itself():
-        return render_template("drafting/beside.html", letter=view, beside=beside)
+        return render_template("drafting/beside.html", letter=view, beside=other_editors)
     form = _edit_form(view.languages)()
-    shown: dict[str, Any] = {}
+    context: dict[str, Any] = {}
     if request.method == "GET":
         for text in db.read(service.working_copy, act, letter_id=letter_id).values():
             _begin(form, text)
-        shown["problems"] = _problems(letter_id)
+        context["problems"] = _problems(letter_id)
     elif "preview" in request.form:
-        shown["preview"] = {code: _looks(form[f"text_{code}"].data or "") for code in view.languages}
+        context["preview"] = {code: _looks(form[f"text_{code}"].data or "") for code in view.languages}
     elif "merge" in request.form:
-        shown["merged"] = _merge(view, form)
+        context["merged"] = _merge(view, form)
     elif form.validate_on_submit():
-        shown = _saved(act, view, form)
-        if not shown and not _while_writing():
-            said = msg("Saved.") if _problems(letter_id) else msg("Saved. The text can be published.")
-            return flash_and_redirect(said, "drafting.edit", letter_id=letter_id)
+        context = _saved(act, view, form)
+        if not context and not _while_writing():
+            message = msg("Saved.") if _problems(letter_id) else msg("Saved. The text can be published.")
+            return flash_and_redirect(message, "drafting.edit", letter_id=letter_id)
     copy = db.read(service.working_copy, act, letter_id=letter_id)
-    shown |= {"copy": copy, "beside": beside, "while_writing": _while_writing()}
-    page = render_template("drafting/edit.html", letter=view, form=form, **shown)
-    return page, 409 if "clash" in shown else 422 if form.errors else 200
+    context |= {"copy": copy, "beside": other_editors, "while_writing": _while_writing()}
+    page = render_template("drafting/edit.html", letter=view, form=form, **context)
+    return page, 409 if "clash" in context else 422 if form.errors else 200
 
 
 def _saved(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
-    """Save; what is to be shown of it if it was refused."""
+    """Save the form. Return the template context for any failure, or an empty dict on success."""
     try:
         _save(act, view, form)
     except StaleText as error:
@@ -108,12 +108,12 @@ def _saved(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
 
 
 def _while_writing() -> bool:
-    """Whether the page's script sent the form while somebody was writing."""
+    """Return True if the form was submitted by the page's autosave script."""
     return request.headers.get("HX-Request") == "true"
 
 
 def _begin(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
-    """Let the editor go on from what is *stored*, with this text in the form."""
+    """Make *stored* the form's base version, and show *text* or, by default, the stored text."""
     code = stored.language
     form[f"text_{code}"].data = stored.text if text is None else text
     form[f"began_{code}"].data = stored.text
@@ -121,9 +121,9 @@ def _begin(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
 
 
 def _save(act: Actor, view: LetterView, form: Any) -> None:
-    """Save the languages that were edited here; one that only somebody else edited stays as it is.
+    """Save only the languages edited in this form, leaving other users' edits to the rest intact.
 
-    The form goes on from what was saved, not from what is newest: that may be another's text already.
+    The form's new base is the version just saved, not the latest one, which may already be another user's.
     """
     texts = {
         code: form[f"text_{code}"].data
@@ -131,8 +131,8 @@ def _save(act: Actor, view: LetterView, form: Any) -> None:
         if form[f"text_{code}"].data != form[f"began_{code}"].data
     }
     versions = {code: form[f"version_{code}"].data for code in view.languages}
-    for given in request.form.getlist("replace"):  # pressed by whoever has both texts on the screen
-        code, _, version = given.rpartition(":")
+    for choice in request.form.getlist("replace"):  # Overwrite, chosen by a user who saw both texts.
+        code, _, version = choice.rpartition(":")
         versions |= {code: number_of(version)} if version else {}
     saved = db.run(service.save_texts, act, letter_id=view.id, texts=texts, versions=versions)
     for code in texts:
@@ -140,7 +140,7 @@ def _save(act: Actor, view: LetterView, form: Any) -> None:
 
 
 def _merge(view: LetterView, form: Any) -> dict[str, merge.Merged]:
-    """Put what was saved meanwhile and what is in the form together, in the form; nothing is saved."""
+    """Merge the stored text into the form's text, without saving."""
     result = {}
     for code, stored in db.read(service.working_copy, current_actor(), letter_id=view.id).items():
         began, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
@@ -151,7 +151,7 @@ def _merge(view: LetterView, form: Any) -> dict[str, merge.Merged]:
 
 
 def _looks(source: str) -> dict[str, Any]:
-    """How one language's editing text will look: the text, or what has to be mended first."""
+    """Return the preview context for one language: the parsed text or its errors."""
     try:
         return {"text": plain_text.parse(source), "problems": ()}
     except ValidationError as error:
@@ -159,7 +159,7 @@ def _looks(source: str) -> dict[str, Any]:
 
 
 def _problems(letter_id: str) -> tuple[FieldError, ...]:
-    """What keeps the saved working copy from being published."""
+    """Return the errors that prevent the saved working copy from being published."""
     try:
         db.read(service.draft, current_actor(), letter_id=letter_id)
     except ValidationError as error:
@@ -169,7 +169,7 @@ def _problems(letter_id: str) -> tuple[FieldError, ...]:
 
 @route(bp, "/drafts/<letter_id>/publish", Permission.revision_publish, methods=("GET", "POST"))
 def publish(letter_id: str) -> ResponseReturnValue:
-    """See what would be published, and publish it."""
+    """Preview the changes and publish the working copy."""
     act = current_actor()
     view = db.read(service.letter, act, letter_id=letter_id)
     copy = db.read(service.working_copy, act, letter_id=letter_id)

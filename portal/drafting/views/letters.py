@@ -1,4 +1,4 @@
-"""Pages of a letter: letters of a campaign, the shared draft, its revisions."""
+"""Views for listing and creating letters, and for reading their revisions."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class BriefForm(Form):
-    """The brief as a file or as text."""
+    """A brief, uploaded as a file or entered as text."""
 
     file = FileField(_l("A brief as a file (brief.toml)"), validators=[Optional()])
     text = TextAreaField(
@@ -35,16 +35,16 @@ class BriefForm(Form):
     )
 
 
-# --- letters --------------------------------------------------------------------------------------
+# --- Letters ---
 
 
 @route(bp, "/campaigns/<campaign_id>/letters", Permission.letter_read)
 def letters(campaign_id: str) -> ResponseReturnValue:
-    """The campaign's letters."""
+    """List the campaign's letters."""
     act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
-    found = db.read(service.letters_of, act, campaign_id=campaign_id)
-    return render_template("drafting/letters.html", campaign=campaign, letters=found)
+    campaign_letters = db.read(service.letters_of, act, campaign_id=campaign_id)
+    return render_template("drafting/letters.html", campaign=campaign, letters=campaign_letters)
 
 
 @route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
@@ -60,7 +60,7 @@ def new(campaign_id: str) -> ResponseReturnValue:
             brief = read_toml(data or (form.text.data or "").encode(), "brief.toml")
             letter = db.run(service.create_letter, act, campaign_id=campaign_id, brief=brief)
         except ValidationError as error:
-            problems = error.problems  # type: ignore[assignment]  # of another length
+            problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
         else:
             return composed(letter)
     elif request.method == "GET":
@@ -70,29 +70,31 @@ def new(campaign_id: str) -> ResponseReturnValue:
 
 
 def composed(letter: service.LetterView) -> ResponseReturnValue:
-    """On to the draft; first to the exhibits that it names, where their files are still missing."""
+    """Redirect to the editor, or to the exhibit upload if the brief describes missing exhibits."""
     if db.read(described, current_actor(), letter.campaign_id):
-        said = msg("The draft is composed. It names exhibits whose files are still missing.")
-        return flash_and_redirect(said, "evidence.several", campaign_id=letter.campaign_id, letter=letter.id)
-    said = msg("The draft is composed. Read it, and change what you want.")
-    return flash_and_redirect(said, "drafting.edit", letter_id=letter.id)
+        message = msg("The draft is composed. It names exhibits whose files are still missing.")
+        return flash_and_redirect(
+            message, "evidence.several", campaign_id=letter.campaign_id, letter=letter.id
+        )
+    message = msg("The draft is composed. Read it, and change what you want.")
+    return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
 
 
 @route(bp, "/drafts/<letter_id>", Permission.letter_read)
 def letter(letter_id: str) -> ResponseReturnValue:
-    """A letter: its revisions, and for staff the way to its working copy."""
+    """Show a letter's revisions and, for staff, a link to its working copy."""
     act = current_actor()
     view = db.read(service.letter, act, letter_id=letter_id)
     campaign = db.read(campaigns.get, act, view.campaign_id)
     return render_template("drafting/letter.html", letter=view, campaign=campaign)
 
 
-# --- revisions ------------------------------------------------------------------------------------
+# --- Revisions ---
 
 
 @route(bp, "/revisions/<revision_id>", Permission.revision_read)
 def revision(revision_id: str) -> ResponseReturnValue:
-    """Read a revision in its languages side by side."""
+    """Show a revision with its languages side by side."""
     act = current_actor()
     view = db.read(service.revision, act, revision_id=revision_id)
     letter_view = db.read(service.letter, act, letter_id=view.letter_id)
@@ -108,9 +110,11 @@ def revision(revision_id: str) -> ResponseReturnValue:
 
 @route(bp, "/revisions/<revision_id>/read", Permission.reading_confirm, methods=("POST",))
 def read(revision_id: str) -> ResponseReturnValue:
-    """Say that it was read."""
+    """Confirm that the user has read the revision."""
     act = current_actor()
     db.run(service.confirm_read, act, revision_id=revision_id)
     view = db.read(service.revision, act, revision_id=revision_id)
-    here = db.read(service.letter, act, letter_id=view.letter_id).campaign_id
-    return flash_and_redirect(msg("Noted: you have read this revision."), "desk.campaign", campaign_id=here)
+    campaign_id = db.read(service.letter, act, letter_id=view.letter_id).campaign_id
+    return flash_and_redirect(
+        msg("Noted: you have read this revision."), "desk.campaign", campaign_id=campaign_id
+    )

@@ -1,4 +1,4 @@
-"""The page of one passage: how it stands in every language, what was said about it, and forms to say more."""
+"""Views for a single passage: its text in every language, its discussion, and comment and proposal forms."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ _ADDRESS = "/revisions/<revision_id>/passages/<section_id>/<block_id>"
 
 
 class Heard(Form):
-    """What has an audience; a member is asked for it only where it may write to others."""
+    """A base form with an audience field. Members get a choice only if they may write to each other."""
 
     audience = RadioField(_l("Who reads it"), default=Audience.staff.value)
 
     def heard_by(self, how: Rules) -> Any:
-        """The same form with the audiences that the acting seat has in this campaign."""
+        """Set the audience choices available to the actor in this campaign, and return the form."""
         is_staff = current_actor().is_staff
         everybody = _l("All members that take part")
         if how.shared is SharedWhen.moderated and not is_staff:
@@ -51,7 +51,7 @@ class Heard(Form):
 
 
 class CommentForm(Heard):
-    """A comment."""
+    """A comment on a passage."""
 
     text = TextAreaField(
         _l("Your comment"), validators=[DataRequired(_l("Write your comment.")), Length(max=MAX_WORDS)]
@@ -59,7 +59,7 @@ class CommentForm(Heard):
 
 
 class ProposeForm(Heard):
-    """Other words for a passage in one language."""
+    """A proposed change to a passage in one language."""
 
     kind = RadioField(
         _l("What you propose"),
@@ -74,7 +74,7 @@ class ProposeForm(Heard):
     reason = TextAreaField(_l("Why"), validators=[Optional(), Length(max=MAX_WORDS)])
 
     def change(self, place: Place, source: str) -> Change:
-        """The change of the passage at *place* that the form asks for; line ends are spaces."""
+        """Return the submitted change to the passage at *place*. Line breaks become spaces."""
         text, kind = " ".join((self.text.data or "").split()), ChangeKind(self.kind.data)
         if kind is ChangeKind.reword:
             return edits.reworded(place, source, text)
@@ -82,13 +82,13 @@ class ProposeForm(Heard):
 
 
 def place_of(section_id: str, block_id: str) -> Place:
-    """The place that an address names; see `discussing.path_of`."""
+    """Convert URL segments to a passage location; the inverse of `policy.build_passage_path`."""
     return section_id.strip("-"), block_id.strip("-")
 
 
 @route(bp, _ADDRESS, Permission.comment_read)
 def passage(revision_id: str, section_id: str, block_id: str) -> ResponseReturnValue:
-    """A passage with its comments and proposals."""
+    """Show a passage with its comments and proposals."""
     return _page(revision_id, place_of(section_id, block_id))
 
 
@@ -100,7 +100,7 @@ def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
     form, problems = CommentForm().heard_by(_rules(revision.letter_id)), ()
     if form.validate_on_submit():
         try:
-            made = db.run(
+            created = db.run(
                 comments.comment,
                 act,
                 revision_id=revision_id,
@@ -111,23 +111,23 @@ def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
                 audience=Audience(form.audience.data),
             )
         except ValidationError as error:
-            problems = error.problems  # type: ignore[assignment]  # of another length
+            problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
         else:
             where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return flash_and_redirect(_thanks(is_held=made.is_held), ".passage", **where)
+            return flash_and_redirect(_thanks(is_held=created.is_held), ".passage", **where)
     return _page(revision_id, place, comment_form=form, problems=problems)
 
 
 @route(bp, f"{_ADDRESS}/proposals/<code>", Permission.comment_write, methods=("POST",))
 def propose(revision_id: str, section_id: str, block_id: str, code: str) -> ResponseReturnValue:
-    """Propose other words for the passage in the language *code*."""
+    """Propose a change to the passage in the language *code*."""
     act, place = current_actor(), place_of(section_id, block_id)
     revision = db.read(service.revision, act, revision_id=revision_id)
     source = passages.passage(revision.document, code, place).source
     form, problems = ProposeForm(prefix=f"{code}-").heard_by(_rules(revision.letter_id)), ()
     if form.validate_on_submit():
         try:
-            (made,) = db.run(
+            (created,) = db.run(
                 proposals.propose,
                 act,
                 revision_id=revision_id,
@@ -137,10 +137,10 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
                 audience=Audience(form.audience.data),
             )
         except ValidationError as error:
-            problems = error.problems  # type: ignore[assignment]  # of another length
+            problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
         else:
             where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return flash_and_redirect(_thanks(is_held=made.is_held), ".passage", **where)
+            return flash_and_redirect(_thanks(is_held=created.is_held), ".passage", **where)
     return _page(revision_id, place, propose_forms={code: form}, problems=problems)
 
 
@@ -166,29 +166,34 @@ def _page(
 ) -> ResponseReturnValue:
     act = current_actor()
     revision = db.read(service.revision, act, revision_id=revision_id)
-    letter, how = db.read(service.letter, act, letter_id=revision.letter_id), _rules(revision.letter_id)
+    letter, settings = db.read(service.letter, act, letter_id=revision.letter_id), _rules(revision.letter_id)
     codes = languages_first(revision.document.languages, language())
     texts = {code: passages.passage(revision.document, code, place) for code in codes}
     forms = {
-        code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).heard_by(how) for code in codes
+        code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).heard_by(settings)
+        for code in codes
     }
     where: dict[str, Any] = {"section_id": place[0] or "-", "block_id": place[1] or "-"}
     page = render_template(
         "drafting/passage.html",
         revision=revision,
         letter=letter,
-        how=how,
+        how=settings,
         codes=codes,
         texts=texts,
         where=where,
         address=url_for(".passage", revision_id=revision_id, **where),
         threads=[
-            one for one in db.read(comments.threads, act, revision_id=revision_id) if one.place == place
+            thread
+            for thread in db.read(comments.threads, act, revision_id=revision_id)
+            if thread.place == place
         ],
         proposals=[
-            one for one in db.read(proposals.proposals, act, revision_id=revision_id) if one.place == place
+            proposal
+            for proposal in db.read(proposals.proposals, act, revision_id=revision_id)
+            if proposal.place == place
         ],
-        comment_form=comment_form or CommentForm(None).heard_by(how),
+        comment_form=comment_form or CommentForm(None).heard_by(settings),
         propose_forms={**forms, **(propose_forms or {})},
         wrong=tuple(propose_forms or ()),
         problems=problems,

@@ -1,4 +1,4 @@
-"""Pages of the readiness check: what a draft still lacks, and the words that wait for counsel."""
+"""Views for the readiness check and for counsel's competition-law review."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ THINGS: Final = {
     "comment": msg("in a comment"),
     "proposal": msg("in a proposal"),
 }
-"""Where words stand, by the kind of the thing."""
+"""Labels for the location of held text, keyed by the hold's kind."""
 
 
 class DecisionForm(Form):
-    """Counsel's reason; the button says whether the words are cleared."""
+    """Counsel's reason. The submit button determines whether the text is cleared."""
 
     reason = TextAreaField(
         _l("Reason"),
@@ -48,7 +48,7 @@ class DecisionForm(Form):
 
 @route(bp, "/drafts/<letter_id>/readiness", Permission.text_edit)
 def readiness(letter_id: str) -> ResponseReturnValue:
-    """What the draft still lacks, each with the place to mend it."""
+    """Show the draft's readiness results, each with a link to fix it."""
     act = current_actor()
     letter = db.read(service.letter, act, letter_id=letter_id)
     items: tuple[CheckResult, ...] = ()
@@ -62,7 +62,7 @@ def readiness(letter_id: str) -> ResponseReturnValue:
 
 @route(bp, "/drafts/<letter_id>/readiness/counsel", Permission.text_edit, methods=("POST",))
 def ask_counsel(letter_id: str) -> ResponseReturnValue:
-    """Have counsel look at the draft's words that could touch competition law."""
+    """Submit the draft's flagged passages to counsel."""
     waiting = db.run(readines_service.ask_counsel, current_actor(), letter_id=letter_id)
     sentence = msg_plural("%(n)s text waits for counsel.", "%(n)s texts wait for counsel.", waiting)
     return flash_and_redirect(sentence, "drafting.readiness", letter_id=letter_id)
@@ -70,7 +70,7 @@ def ask_counsel(letter_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/wording", Permission.comment_moderate)
 def wording(campaign_id: str) -> ResponseReturnValue:
-    """The words of a campaign that wait for counsel, and what was decided."""
+    """List a campaign's pending and decided holds."""
     act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     holds = db.read(antitrust_holds.holds, act, campaign_id=campaign_id)
@@ -79,7 +79,7 @@ def wording(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/wording/<hold_id>", Permission.wording_clear, methods=("GET", "POST"))
 def decide_wording(hold_id: str) -> ResponseReturnValue:
-    """Counsel reads marked words in their text, and clears or refuses them."""
+    """Show a held text with its flagged phrases highlighted, and let counsel clear or refuse it."""
     act = current_actor()
     hold = db.read(antitrust_holds.get, act, hold_id=hold_id)
     form = DecisionForm()

@@ -1,4 +1,4 @@
-"""What changed between two revisions: as a page and on paper."""
+"""Views for the redline between two revisions, as HTML and PDF."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from portal.web.jinja.filters import style
 
 @route(bp, "/revisions/<revision_id>/changes/<since>", Permission.revision_read)
 def changes(revision_id: str, since: str) -> ResponseReturnValue:
-    """The redline between two revisions of a letter; what is the same is folded, unless ``?whole=yes``."""
+    """Show the redline between two revisions. Unchanged text is collapsed unless ``?whole=yes``."""
     act = current_actor()
     old, new, lines = db.read(service.changes, act, old_id=since, new_id=revision_id)
     return render_template(
@@ -33,14 +33,14 @@ def changes(revision_id: str, since: str) -> ResponseReturnValue:
         notes=_notes(act, old, new),
         whole="whole" in request.args,
         lines=lines,
-        stretches={code: folded(some) for code, some in lines.items()},
+        stretches={code: folded(rows) for code, rows in lines.items()},
         codes=languages_first(tuple(lines), language()),
     )
 
 
 @route(bp, "/revisions/<revision_id>/changes/<since>.pdf", Permission.revision_read)
 def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
-    """The same redline, whole, as a PDF."""
+    """Download the full redline as a PDF."""
     from portal.drafting.text.redline_pdf import Edition, Printed, redline_pdf
 
     act = current_actor()
@@ -61,7 +61,9 @@ def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
 
 
 def _notes(act: Actor, old: RevisionView, new: RevisionView) -> tuple[tuple[int, str], ...]:
-    """Number and note of every revision after the old one, up to the new: what changed and why."""
+    """Return (number, note) for each revision after *old*, up to and including *new*."""
     letter = db.read(service.letter, act, letter_id=new.letter_id)
-    passed = [one for one in reversed(letter.revisions) if old.number < one.number <= new.number]
-    return tuple((one.number, one.note) for one in passed)
+    revisions = [
+        revision for revision in reversed(letter.revisions) if old.number < revision.number <= new.number
+    ]
+    return tuple((revision.number, revision.note) for revision in revisions)

@@ -1,4 +1,4 @@
-"""Pages of the guided brief: its steps, each with what is asked, and the letter that they make."""
+"""Views for the brief wizard: overview, steps, download and letter preview."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ from portal.web.responses import as_file, flash_and_redirect
 
 @route(bp, "/campaigns/<campaign_id>/brief", Permission.letter_create)
 def brief(campaign_id: str) -> ResponseReturnValue:
-    """The steps of the brief: what is done, what lacks."""
+    """Show the wizard's steps and their status."""
     act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     view = db.read(wizard.guided, act, campaign_id=campaign_id)
@@ -52,8 +52,11 @@ def brief(campaign_id: str) -> ResponseReturnValue:
     form.source.choices = [
         ("", msg("Nothing: empty pages").render(language())),
         *(
-            (one.id, msg("Letter %(n)s: %(title)s", n=one.number, title=_text(one.title)).render(language()))
-            for one in letters
+            (
+                letter.id,
+                msg("Letter %(n)s: %(title)s", n=letter.number, title=_text(letter.title)).render(language()),
+            )
+            for letter in letters
         ),
         *((law, msg("The example for: %(law)s", law=LAWS[law]).render(language())) for law in EXAMPLES),
     ]
@@ -67,7 +70,7 @@ def _text(texts: Mapping[str, str]) -> str:
 
 
 def _steps(campaign_id: str, view: Guided) -> list[dict[str, Any]]:
-    """The steps as things to do; the last is to look at the letter."""
+    """Return the steps as task list items, followed by the letter preview."""
     open_ = next((step for step in Step if not view.is_done(step)), None)
     items = [
         {
@@ -96,15 +99,19 @@ def _steps(campaign_id: str, view: Guided) -> list[dict[str, Any]]:
 
 
 def _lacks(view: Guided, step: Step) -> str:
-    """What a step that was begun still lacks, by the names of its fields."""
+    """Describe what is missing or invalid in a saved step, using the field labels."""
     if step not in view.parts:
         return ""
     groups = _groups(view, step, view.parts[step])
-    lacking = [concerned(groups, one) for one in view.lacks.get(step, ())]
-    asked = (one for group in groups for one in group.questions)
-    labels = list(dict.fromkeys(one.label.render(language()) for one in asked if one in lacking))
+    incomplete = [concerned(groups, problem) for problem in view.lacks.get(step, ())]
+    step_questions = (question for group in groups for question in group.questions)
+    labels = list(
+        dict.fromkeys(
+            question.label.render(language()) for question in step_questions if question in incomplete
+        )
+    )
     if not labels:
-        return " ".join(one.sentence.render(language()) for one in view.lacks.get(step, ()))
+        return " ".join(problem.sentence.render(language()) for problem in view.lacks.get(step, ()))
     return msg("To complete or correct: %(what)s", what=listed(labels, language())).render(language())
 
 
@@ -114,37 +121,37 @@ def _groups(view: Guided, step: Step, part: Mapping[str, Any]) -> tuple[Group, .
 
 @route(bp, "/campaigns/<campaign_id>/brief/<step>", Permission.letter_create, methods=("GET", "POST"))
 def brief_step(campaign_id: str, step: str) -> ResponseReturnValue:
-    """One step: saved when it is left, complete or not."""
+    """Show or save one step. Incomplete answers are saved too."""
     if step not in list(Step):
         raise NotFound
-    here, act = Step(step), current_actor()
+    current_step, act = Step(step), current_actor()
     view = db.read(wizard.guided, act, campaign_id=campaign_id)
     if request.method == "GET":
-        return _page(campaign_id, view, here, view.parts.get(here))
-    groups = _groups(view, here, _sent(view, here))
+        return _page(campaign_id, view, current_step, view.parts.get(current_step))
+    groups = _groups(view, current_step, _sent(view, current_step))
     form = form_of(groups, 0, language())
-    part = answers(here, groups, answers_of(form, groups))
+    part = answers(current_step, groups, answers_of(form, groups))
     if not form.validate_on_submit():
-        return _page(campaign_id, view, here, part, status=422)
-    part = _with_rows(here, part)
+        return _page(campaign_id, view, current_step, part, status=422)
+    part = _with_rows(current_step, part)
     try:
         db.run(
             wizard.save_step,
             act,
             campaign_id=campaign_id,
-            step=here,
+            step=current_step,
             answers=part,
             version=form.version.data or 0,
         )
     except StaleStep as error:
-        return _page(campaign_id, view, here, part, clash=error, status=409)
+        return _page(campaign_id, view, current_step, part, clash=error, status=409)
     except ValidationError as error:
-        return _page(campaign_id, view, here, part, problems=error.problems, status=422)
-    return _onwards(campaign_id, here, part)
+        return _page(campaign_id, view, current_step, part, problems=error.problems, status=422)
+    return _onwards(campaign_id, current_step, part)
 
 
 def _sent(view: Guided, step: Step) -> dict[str, Any]:
-    """The shape of the part that was sent: as many entries as its form has, whatever is saved by now."""
+    """Return a skeleton of the step with as many rows as the submitted form, whatever is stored."""
     part: dict[str, Any] = {"jurisdictions": list(view.parts.get(step, {}).get("jurisdictions", ()))}
     if step in LISTS:
         put(part, LISTS[step][0], [{} for _ in range(sent_rows(LISTS[step][0]))])
@@ -152,22 +159,22 @@ def _sent(view: Guided, step: Step) -> dict[str, Any]:
 
 
 def _with_rows(step: Step, part: dict[str, Any]) -> dict[str, Any]:
-    """The part after a button that adds an entry, takes one out or moves it up."""
-    for what in ("add", "remove", "up"):
-        path = request.form.get(what, "")
+    """Apply the pressed add, remove or move-up button to *part*."""
+    for action in ("add", "remove", "up"):
+        path = request.form.get(action, "")
         if path and step in LISTS and path.partition("[")[0] == LISTS[step][0]:
-            return changed_rows(part, what, LISTS[step][0] if what == "add" else path)
+            return changed_rows(part, action, LISTS[step][0] if action == "add" else path)
     return part
 
 
 def _onwards(campaign_id: str, step: Step, part: Mapping[str, Any]) -> ResponseReturnValue:
-    """Where a saved step leads: to the next, to itself for more entries or what is wrong, or to the list."""
+    """Go to the next step or the overview, or stay after a row change, an autosave or an invalid answer."""
     view = db.read(wizard.guided, current_actor(), campaign_id=campaign_id)
-    again = any(request.form.get(what) for what in ("add", "remove", "up")) or by_itself()
-    if not again and is_answered_badly(_groups(view, step, part), view.lacks.get(step, ())):
+    stay = any(request.form.get(action) for action in ("add", "remove", "up")) or by_itself()
+    if not stay and is_answered_badly(_groups(view, step, part), view.lacks.get(step, ())):
         return _page(campaign_id, view, step, part, status=422)
     following = list(Step)[list(Step).index(step) + 1 :]
-    if again:
+    if stay:
         return redirect(url_for("drafting.brief_step", campaign_id=campaign_id, step=step.value), 303)
     if "list" in request.form or not following:
         return redirect(url_for("drafting.brief", campaign_id=campaign_id), 303)
@@ -175,7 +182,7 @@ def _onwards(campaign_id: str, step: Step, part: Mapping[str, Any]) -> ResponseR
 
 
 def by_itself() -> bool:
-    """Whether the page's script sent the form while somebody was writing."""
+    """Return True if the form was submitted by the page's autosave script."""
     return request.headers.get("HX-Request") == "true"
 
 
@@ -190,15 +197,15 @@ def _page(
     status: int = 200,
 ) -> ResponseReturnValue:
     saved = clash.theirs if clash else view.saved.get(step)
-    begun = part if part is not None else first_answers(step, view.known, view.languages)
-    groups = _groups(view, step, begun)
+    current = part if part is not None else first_answers(step, view.known, view.languages)
+    groups = _groups(view, step, current)
     form = form_of(groups, saved.version if saved else 0, language())
-    # The next save replaces what is there now knowingly: after a clash both are on the page.
+    # Use the stored version: after a conflict the user sees both, so the next save may overwrite.
     form.version.raw_data, form.version.data = None, saved.version if saved else 0
     lacks = view.lacks.get(step, ()) if part is not None and not clash else ()
-    if "lacks" not in request.args:  # what is still to come is told to whoever came for it
-        lacks = tuple(one for one in lacks if is_answered_badly(groups, [one]))
-    left = tell(form, groups, lacks, language())
+    if "lacks" not in request.args:  # Report missing answers only if the user asked for them.
+        lacks = tuple(problem for problem in lacks if is_answered_badly(groups, [problem]))
+    unassigned = tell(form, groups, lacks, language())
     page = render_template(
         "drafting/brief_step.html",
         campaign=db.read(campaigns.get, current_actor(), campaign_id),
@@ -209,7 +216,7 @@ def _page(
         asked=ASKED[step],
         groups=groups,
         form=form,
-        problems=(*problems, *left),
+        problems=(*problems, *unassigned),
         saved=saved,
         rows=LISTS.get(step),
         clash=clash,
@@ -222,7 +229,7 @@ def _page(
 
 @route(bp, "/campaigns/<campaign_id>/brief/file", Permission.letter_create)
 def brief_file(campaign_id: str) -> ResponseReturnValue:
-    """The answers as a file, complete or not, for another campaign or a rehearsal."""
+    """Download the answers, even if incomplete, as a TOML brief for another campaign or a rehearsal."""
     view = db.read(wizard.guided, current_actor(), campaign_id=campaign_id)
     headers = {"Content-Disposition": as_file("brief.toml")}
     return Response(toml_of(assembled(view.parts, view.known)), mimetype="application/toml", headers=headers)
@@ -230,38 +237,38 @@ def brief_file(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/brief/begin", Permission.letter_create, methods=("POST",))
 def brief_begin(campaign_id: str) -> ResponseReturnValue:
-    """Answer all steps as an earlier letter or an example does, or clear them."""
+    """Fill in all steps from an earlier letter or an example, or clear them."""
     act, source = current_actor(), request.form.get("source", "")
     if source in EXAMPLES:
-        given: Mapping[str, Any] = read_toml(
+        source_brief: Mapping[str, Any] = read_toml(
             examples.example(EXAMPLES[source], act.at.date()).encode()
         ).as_json()
     elif source:
         letter = db.read(service.letter, act, letter_id=source)
         if letter.campaign_id != campaign_id:
             raise NotFound
-        given = letter.brief
+        source_brief = letter.brief
     else:
-        given = {}
+        source_brief = {}
     version = number_of(request.form.get("version", ""))
     db.run(
         wizard.start_again,
         act,
         campaign_id=campaign_id,
-        brief=given,
+        brief=source_brief,
         version=version,
     )
-    said: LazyMessage = (
+    message: LazyMessage = (
         msg("The pages are filled in. Go through them and replace what is different.")
-        if given
+        if source_brief
         else msg("The pages are empty.")
     )
-    return flash_and_redirect(said, "drafting.brief", campaign_id=campaign_id)
+    return flash_and_redirect(message, "drafting.brief", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/brief/look", Permission.letter_create, methods=("GET", "POST"))
 def brief_look(campaign_id: str) -> ResponseReturnValue:
-    """The letter that the brief makes; the button makes it the campaign's next draft."""
+    """Preview the letter and, on POST, create it as the campaign's next draft."""
     act = current_actor()
     view = db.read(wizard.guided, act, campaign_id=campaign_id)
     composition: Composition | None = None
