@@ -1,1 +1,1 @@
-"""Forms."""
+"""Forms for the clause library and the brief wizard."""

@@ -1,4 +1,4 @@
-"""The forms of the clause library."""
+"""Forms for editing and releasing clauses."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ from portal.web.context import language
 from portal.web.forms import Form, validate_year
 
 LANGUAGES: Final = ("en", "ja")
-"""The languages in which the association writes clauses."""
-_MOST: Final = 2 * MAX_TEXT  # typed with line breaks; the rule itself counts the paragraph
+"""The languages in which custom clauses can be written."""
+_MOST: Final = 2 * MAX_TEXT  # Allow for line breaks; the real limit applies after they are removed.
 
 
 def _text(label: Any, code: str) -> TextAreaField:
@@ -43,7 +43,7 @@ def _line(typed: str | None) -> str:
 
 
 class ClauseForm(Form):
-    """A version of a clause as staff write it."""
+    """The form for a new version of a clause."""
 
     id = StringField(
         _l("Name of the clause"), [DataRequired(), Length(max=MAX_ID)], render_kw={"spellcheck": "false"}
@@ -74,18 +74,24 @@ class ClauseForm(Form):
     after = IntegerField(validators=[Optional()], widget=HiddenInput())
 
     def offer(self) -> None:
-        """Put the choices into the reader's language."""
-        said = language()
-        self.purpose.choices = [(one.value, word.render(said)) for one, word in PURPOSE_WORDS.items()]
-        self.jurisdiction.choices = [(one, word.render(said)) for one, word in JURISDICTION_WORDS.items()]
-        self.tones.choices = [(one.value, word.render(said)) for one, word in TONE_WORDS.items()]
+        """Set the choices, translated into the user's language."""
+        user_language = language()
+        self.purpose.choices = [
+            (option.value, label.render(user_language)) for option, label in PURPOSE_WORDS.items()
+        ]
+        self.jurisdiction.choices = [
+            (option, label.render(user_language)) for option, label in JURISDICTION_WORDS.items()
+        ]
+        self.tones.choices = [
+            (option.value, label.render(user_language)) for option, label in TONE_WORDS.items()
+        ]
         self.optional.choices = [
             ("no", _l("every letter of its purpose, law and kind")),
             ("yes", _l("only letters whose brief names it")),
         ]
 
     def show(self, clause: Clause, number: int) -> None:
-        """Begin from *clause*, which is version *number*."""
+        """Populate the form from *clause*, whose version is *number*."""
         for name in ("id", "jurisdiction", "citation", "source", "source_url", "contested_by", "order"):
             self[name].data = getattr(clause, name)
         self.purpose.data, self.tones.data = clause.purpose.value, sorted(clause.tones)
@@ -99,14 +105,14 @@ class ClauseForm(Form):
 
     @property
     def clause(self) -> Clause:
-        """What was entered; the rules of `own_clauses.problems` are not asked here."""
+        """The submitted clause, not yet validated by `custom_clauses.find_clause_errors`."""
         texts = {code: one_line(self[f"text_{code}"].data or "", code) for code in LANGUAGES}
-        kept = {code: (self[f"keep_{code}"].data or "").splitlines() for code in LANGUAGES}
+        required_lines = {code: (self[f"keep_{code}"].data or "").splitlines() for code in LANGUAGES}
         return Clause(
             id=(self.id.data or "").strip(),
             purpose=Purpose(self.purpose.data),
             jurisdiction=self.jurisdiction.data,
-            tones=frozenset(Tone(one) for one in self.tones.data or ()),
+            tones=frozenset(Tone(tone) for tone in self.tones.data or ()),
             order=self.order.data,
             text={code: words for code, words in texts.items() if words},
             verified_by="",
@@ -117,7 +123,7 @@ class ClauseForm(Form):
             keep={
                 code: words
                 for code in LANGUAGES
-                if (words := tuple(one.strip() for one in kept[code] if one.strip()))
+                if (words := tuple(line.strip() for line in required_lines[code] if line.strip()))
             },
             optional=self.optional.data == "yes",
             citation=_line(self.citation.data),
@@ -128,6 +134,6 @@ class ClauseForm(Form):
 
 
 class ReasonForm(Form):
-    """Why counsel releases the words of a clause, or takes the release back."""
+    """Counsel's reason for releasing a clause or withdrawing a release."""
 
     reason = TextAreaField(_l("Reason"), [DataRequired(_l("Say why.")), Length(max=MAX_REASON)])

@@ -1,4 +1,4 @@
-"""The questions of the guided brief as fields of a form."""
+"""Build forms from the brief wizard's questions."""
 
 from __future__ import annotations
 
@@ -19,53 +19,55 @@ from portal.drafting.wizard.fields import CHOOSE, Group, Kind, Question, concern
 from portal.web.forms import Form
 
 _FEW = 4
-"""Up to so many options stand side by side; more are a list to open."""
+"""Maximum number of options shown as radio buttons. More are shown in a drop-down list."""
 
 
 class StartForm(Form):
-    """What the guided brief begins from: an earlier letter of the campaign, an example, or nothing."""
+    """The wizard's starting point: an earlier letter of the campaign, an example, or an empty brief."""
 
     source = SelectField(_l("Begin from"), validate_choice=False)
 
 
 def form_of(groups: Iterable[Group], version: int, language: str) -> Form:
-    """A form with a field for each question, named `Question.name`, and the version that it began from."""
+    """Build a form with a field per question (named `WizardQuestion.name`) and a hidden version field."""
 
     class StepForm(Form):
-        """One step of the guided brief."""
+        """One step of the wizard."""
 
         version = IntegerField(validators=[Optional()], widget=HiddenInput())
 
-    questions = [one for group in groups for one in group.questions]
-    for one in questions:
-        setattr(StepForm, one.name, _field(one, language))
-    return StepForm(data={"version": version, **{one.name: typed_of(one) for one in questions}})
+    questions = [question for group in groups for question in group.questions]
+    for question in questions:
+        setattr(StepForm, question.name, _field(question, language))
+    return StepForm(
+        data={"version": version, **{question.name: typed_of(question) for question in questions}}
+    )
 
 
-def _field(one: Question, language: str) -> Any:
-    label = one.label.render(language)
-    more: dict[str, Any] = {"description": one.hint.render(language) if one.hint else ""}
-    choices = [(value, _words(words, language)) for value, words in one.options]
-    lang = {"lang": one.language} if one.language else {}
-    if one.kind is Kind.yes:
-        return BooleanField(label, **more)
-    if one.kind in {Kind.many, Kind.numbers}:
+def _field(question: Question, language: str) -> Any:
+    label = question.label.render(language)
+    options: dict[str, Any] = {"description": question.hint.render(language) if question.hint else ""}
+    choices = [(value, _words(words, language)) for value, words in question.options]
+    lang = {"lang": question.language} if question.language else {}
+    if question.kind is Kind.yes:
+        return BooleanField(label, **options)
+    if question.kind in {Kind.many, Kind.numbers}:
         return SelectMultipleField(
             label,
             choices=choices,
             validate_choice=False,
             option_widget=CheckboxInput(),
             widget=ListWidget(prefix_label=False),
-            **more,
+            **options,
         )
-    if one.kind is Kind.one:
-        side_by_side = len(choices) <= _FEW and one.options[0][1] != CHOOSE
+    if question.kind is Kind.one:
+        side_by_side = len(choices) <= _FEW and question.options[0][1] != CHOOSE
         kind = RadioField if side_by_side else SelectField
-        return kind(label, choices=choices, validate_choice=False, **more)
-    if one.kind is Kind.day:
-        return StringField(label, render_kw={"type": "date"}, **more)
-    kind = StringField if one.kind is Kind.line else AreaField
-    return kind(label, validators=[Length(max=MAX_BYTES)], render_kw=lang, **more)
+        return kind(label, choices=choices, validate_choice=False, **options)
+    if question.kind is Kind.day:
+        return StringField(label, render_kw={"type": "date"}, **options)
+    kind = StringField if question.kind is Kind.line else AreaField
+    return kind(label, validators=[Length(max=MAX_BYTES)], render_kw=lang, **options)
 
 
 def _words(words: str | LazyMessage, language: str) -> str:
@@ -73,31 +75,34 @@ def _words(words: str | LazyMessage, language: str) -> str:
 
 
 def answers_of(form: Form, groups: Iterable[Group]) -> dict[str, Any]:
-    """What was typed, by the questions' names."""
-    return {one.name: form[one.name].data for group in groups for one in group.questions}
+    """Return the submitted values, keyed by question name."""
+    return {question.name: form[question.name].data for group in groups for question in group.questions}
 
 
 def tell(
     form: Form, groups: Sequence[Group], problems: Iterable[FieldError], language: str
 ) -> list[FieldError]:
-    """Put each problem at its field; what is left belongs to none."""
-    left = []
+    """Attach each error to its field, and return the errors that belong to no field."""
+    unassigned = []
     for problem in problems:
-        one = concerned(groups, problem)
-        if one is None:
-            left.append(problem)
+        question = concerned(groups, problem)
+        if question is None:
+            unassigned.append(problem)
         else:
-            form[one.name].errors = [*form[one.name].errors, problem.sentence.render(language)]
-    return left
+            form[question.name].errors = [*form[question.name].errors, problem.sentence.render(language)]
+    return unassigned
 
 
 def is_answered_badly(groups: Sequence[Group], problems: Iterable[FieldError]) -> bool:
-    """Whether a problem is with something that was typed, and not with what is still to come."""
-    return any(one is not None and one.value for one in (concerned(groups, each) for each in problems))
+    """Return True if an error concerns an entered value rather than a missing one."""
+    return any(
+        question is not None and question.value
+        for question in (concerned(groups, problem) for problem in problems)
+    )
 
 
 def sent_rows(path: str) -> int:
-    """How many entries of the list at *path* the form that was sent has."""
+    """Return the number of rows that the submitted form has for the list at *path*."""
     prefix = path.replace(".", "-") + "-"
     places = (name.removeprefix(prefix).partition("-")[0] for name in request.form if name.startswith(prefix))
     return max((int(place) for place in places if place.isdecimal() and len(place) <= 2), default=0)
@@ -106,14 +111,16 @@ def sent_rows(path: str) -> int:
 def differing(
     mine: Sequence[Group], theirs: Sequence[Group]
 ) -> list[tuple[LazyMessage, LazyMessage | None, Any]]:
-    """What somebody else saved where it is not what was typed: label, heading of its group, values."""
-    typed: Mapping[str, Any] = {one.path: typed_of(one) for group in mine for one in group.questions}
-    found = []
+    """Return (label, group heading, values) for each answer in *theirs* that differs from *mine*."""
+    typed: Mapping[str, Any] = {
+        question.path: typed_of(question) for group in mine for question in group.questions
+    }
+    differences = []
     for group in theirs:
-        for one in group.questions:
-            value = typed_of(one)
-            if value != typed.get(one.path):
-                words = dict(one.options)
-                shown = [words.get(each, each) for each in (value if isinstance(value, list) else [value])]
-                found.append((one.label, group.heading, shown))
-    return found
+        for question in group.questions:
+            value = typed_of(question)
+            if value != typed.get(question.path):
+                labels = dict(question.options)
+                values = [labels.get(item, item) for item in (value if isinstance(value, list) else [value])]
+                differences.append((question.label, group.heading, values))
+    return differences
