@@ -1,1 +1,1 @@
-"""Word round trip with tracked changes."""
+"""Export revisions to Word (.docx), and import the tracked changes and comments."""

@@ -1,7 +1,7 @@
-"""The paragraphs of a Word file once all changes are accepted, held against the letter's passages. Pure.
+"""Compare a Word file's paragraphs, with all changes accepted, against the letter's passages.
 
-A passage goes on where most of its words are, so that one which was split or joined keeps its place; what is
-left over came, went, or was moved.
+Each passage is assigned to the paragraph that has most of its text, so a split or joined passage keeps its
+identity. Whatever remains was inserted, removed or moved.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _DEADLINE: Final = msg("A demand’s deadline is set apart from its text. Ask fo
 
 @dataclass(frozen=True)
 class Found:
-    """A change of one language's text, as it speaks of the revision; whose it is and from when."""
+    """A change found in the file, relative to the exported revision, with its language and author."""
 
     language: str
     change: Change
@@ -49,7 +49,7 @@ class Found:
 
 @dataclass(frozen=True)
 class Unplaced:
-    """Something that can be no change of a passage and no comment on one: its text, and why."""
+    """Content that cannot be imported as a change or comment, with the reason."""
 
     text: str
     why: LazyMessage
@@ -58,7 +58,7 @@ class Unplaced:
 
 @dataclass(eq=False)
 class Segment:
-    """A paragraph as it is once all changes are accepted; ``before`` is the passage it stands behind."""
+    """A paragraph with all changes accepted. ``before`` is the index of the passage that precedes it."""
 
     atoms: list[TrackedChar]
     style: str = ""
@@ -70,20 +70,22 @@ class Segment:
 
     @property
     def text(self) -> str:
-        return "".join(one.text for one in self.atoms)
+        return "".join(char.text for char in self.atoms)
 
 
 class Text:
-    """The paragraphs after all changes, and which passages of the letter go on in them."""
+    """The file's paragraphs with all changes accepted, and their mapping to the letter's passages."""
 
     def __init__(
         self, some: Sequence[Passage], stream: Sequence[TrackedChar], untracked: ChangeAuthor
     ) -> None:
         self.some, self._untracked = some, untracked
         self.unplaced: list[Unplaced] = []
-        self._number = {(one.language, one.place): number for number, one in enumerate(some)}
+        self._number = {(passage.language, passage.place): number for number, passage in enumerate(some)}
         self._order = {id(atom): number for number, atom in enumerate(stream)}
-        self._marks = [one for one in stream if one.ends is not None and one.state is not ChangeState.same]
+        self._marks = [
+            char for char in stream if char.ends is not None and char.state is not ChangeState.same
+        ]
         self._own: dict[int, list[TrackedChar]] = defaultdict(list)
         self.segments = [Segment([])]
         lists = set()
@@ -100,33 +102,36 @@ class Text:
             else:
                 self.segments[-1].style, self.segments[-1].list_id = atom.ends.style, atom.ends.list_id
                 self.segments.append(Segment([]))
-        self.segments = [one for one in self.segments if one.text.strip()]
+        self.segments = [segment for segment in self.segments if segment.text.strip()]
         self._lists = lists - {"", "0"}
         self.languages = {
             some[number].language
             for number, atoms in self._own.items()
             if some[number].kind is not PassageKind.guide
-            and any(one.by is None or one.by.tracked for one in atoms)
+            and any(char.by is None or char.by.tracked for char in atoms)
         }
 
     def number(self, passage: Passage) -> int:
         return self._number[passage.language, passage.place]
 
     def settle(self) -> None:
-        """Say of each paragraph which passage goes on in it, and which it stands behind."""
-        taken = self._share()
+        """Assign each paragraph its passage, its edits and the passage that precedes it."""
+        assigned = self._share()
         for segment in self.segments:
             if segment.passage is not None:
                 segment.steps = self._steps(segment, segment.passage)
-        self._follow(taken)
-        here: int | None = None
+        self._follow(assigned)
+        previous: int | None = None
         for segment in self.segments:
-            segment.before = here
+            segment.before = previous
             if segment.passage is not None and not segment.moved:
-                here = segment.passage
+                previous = segment.passage
 
     def _share(self) -> set[int]:
-        """Give each passage the paragraph that has most of its characters, headings first; which have one."""
+        """Assign each passage, headings first, to the paragraph that has most of its characters.
+
+        Return the indexes of the assigned passages.
+        """
         shares = Counter(
             (place, self.number(atom.passage))
             for place, segment in enumerate(self.segments)
@@ -134,24 +139,24 @@ class Text:
             if atom.passage is not None and not atom.text.isspace()
         )
 
-        def weight(one: tuple[tuple[int, int], int]) -> tuple[bool, int, int]:
-            (place, number), count = one
+        def weight(share: tuple[tuple[int, int], int]) -> tuple[bool, int, int]:
+            (place, number), count = share
             return self.some[number].kind in _BLOCKS, -count, place
 
-        taken: set[int] = set()
+        assigned: set[int] = set()
         for (place, number), _ in sorted(shares.items(), key=weight):
-            if self.segments[place].passage is None and number not in taken:
+            if self.segments[place].passage is None and number not in assigned:
                 self.segments[place].passage = number
-                taken.add(number)
-        return taken
+                assigned.add(number)
+        return assigned
 
     def _steps(self, segment: Segment, number: int) -> list[Step]:
-        """What became of the passage's characters, and what came to them, in the order of the file."""
-        own = self._own[number]
-        inside = {id(one) for one in segment.atoms}
-        both = sorted({id(one): one for one in (*own, *segment.atoms)}.values(), key=self._at)
+        """Return the edits that turn passage *number* into *segment*, in file order."""
+        originals = self._own[number]
+        inside = {id(char) for char in segment.atoms}
+        both = sorted({id(char): char for char in (*originals, *segment.atoms)}.values(), key=self._at)
         cause: ChangeAuthor | None = None
-        found = []
+        edits = []
         for atom in both:
             step = step_of(atom)
             is_own = atom.passage is self.some[number]
@@ -161,35 +166,35 @@ class Text:
                     step = Step(ChangeState.gone, atom.text, cause, atom.char, step.emphasis)
                 else:
                     note = [
-                        TrackedChar(one.text, ChangeState.added)
-                        for one in atom.note or ()
-                        if one.state is not ChangeState.gone
+                        TrackedChar(char.text, ChangeState.added)
+                        for char in atom.note or ()
+                        if char.state is not ChangeState.gone
                     ]
                     step = Step(
                         ChangeState.added, atom.text, cause, None, step.emphasis, note if atom.note else None
                     )
-            found.append(step)
-        return found
+            edits.append(step)
+        return edits
 
     def _at(self, atom: TrackedChar) -> int:
         return self._order[id(atom)]
 
     def _cause(self, atoms: Sequence[TrackedChar]) -> ChangeAuthor:
-        """Who split or joined paragraphs at *atoms*: who changed the paragraph's end that is next to them."""
+        """Return the author of the changed paragraph mark nearest to *atoms*, who split or joined them."""
         first, last = self._at(atoms[0]), self._at(atoms[-1])
 
         def far(mark: TrackedChar) -> int:
             return max(first - self._at(mark), self._at(mark) - last, 0)
 
-        return next((one.by for one in sorted(self._marks, key=far) if one.by), self._untracked)
+        return next((mark.by for mark in sorted(self._marks, key=far) if mark.by), self._untracked)
 
-    def _follow(self, taken: set[int]) -> None:
-        """Passages that were taken out at one place and put in, perhaps in other words, at another."""
+    def _follow(self, assigned: set[int]) -> None:
+        """Detect passages that were deleted in one place and inserted, possibly reworded, in another."""
         old: dict[str, list[Block]] = defaultdict(list)
-        for number, one in enumerate(self.some):
-            if number not in taken and one.kind in _BLOCKS and one.language in self.languages:
-                old[f"{one.language}/{one.place[0]}"].append(
-                    Block(str(number), BlockKind.paragraph, one.text)
+        for number, candidate in enumerate(self.some):
+            if number not in assigned and candidate.kind in _BLOCKS and candidate.language in self.languages:
+                old[f"{candidate.language}/{candidate.place[0]}"].append(
+                    Block(str(number), BlockKind.paragraph, candidate.text)
                 )
         new: dict[str, list[Block]] = defaultdict(list)
         section = ""
@@ -200,23 +205,29 @@ class Text:
             elif old:
                 new[section].append(Block(str(place), BlockKind.paragraph, segment.text))
         pairs = continued(_sections(old), _sections(new)) if old and new else {}
-        for place, number in sorted((int(here), int(there)) for (_, here), (_, there) in pairs.items()):
+        for place, number in sorted((int(new_id), int(old_id)) for (_, new_id), (_, old_id) in pairs.items()):
             segment = self.segments[place]
-            near = [one.passage for one in self.segments[:place] if one.passage is not None and not one.moved]
+            near = [
+                other.passage
+                for other in self.segments[:place]
+                if other.passage is not None and not other.moved
+            ]
             next_ = [
-                one.passage for one in self.segments[place:] if one.passage is not None and not one.moved
+                other.passage
+                for other in self.segments[place:]
+                if other.passage is not None and not other.moved
             ]
             if near and self.some[near[-1]].language != self.some[number].language:
                 continue
             segment.moved = not (near[-1:] < [number] and (not next_ or number < next_[0]))
             segment.passage = number
-            by = next((one.by for one in segment.atoms if one.by), NOBODY)
+            by = next((char.by for char in segment.atoms if char.by), NOBODY)
             segment.steps = steps_between(self.some[number].chars, segment.atoms, by)
 
-    # --- what it says ---
+    # --- Extracting changes ---
 
     def changes(self) -> Iterator[tuple[int, Found]]:
-        """The changes with the number of the passage where they stand."""
+        """Yield each change with the index of the passage at which it occurs."""
         left = set(range(len(self.some)))
         for segment in self.segments:
             if segment.passage is None:
@@ -229,7 +240,7 @@ class Text:
                 if behind.kind in {PassageKind.guide, PassageKind.subject}:
                     self._tell(segment.text, _BEFORE_ALL, segment.atoms)
                     continue
-                by = next((one.by for one in segment.atoms if one.by), NOBODY)
+                by = next((char.by for char in segment.atoms if char.by), NOBODY)
                 move = Change(ChangeKind.move, passage.place, behind=behind.place)
                 yield segment.before, Found(passage.language, move, by)
             yield from self._reworded(segment, passage, segment.passage)
@@ -238,19 +249,19 @@ class Text:
 
     def _reworded(self, segment: Segment, passage: Passage, number: int) -> Iterator[tuple[int, Found]]:
         steps = self._without_deadline(segment.steps)
-        if all(one.state is ChangeState.same and one.note is None for one in steps):
+        if all(step.state is ChangeState.same and step.note is None for step in steps):
             return
         if passage.kind is PassageKind.guide:
-            added = "".join(one.text for one in steps if one.state is ChangeState.added)
+            added = "".join(step.text for step in steps if step.state is ChangeState.added)
             if added.strip():
                 self._tell(added, _BEFORE_ALL, segment.atoms)
             return
-        most = MAX_TEXT if passage.kind in _BLOCKS else MAX_LINE
+        max_length = MAX_TEXT if passage.kind in _BLOCKS else MAX_LINE
         for change, by in rewordings(passage, steps):
             after = changed(passage.source, change)
-            if after == passage.source:  # the same words were written again
+            if after == passage.source:  # The same text was retyped.
                 continue
-            problem = check_text(after.strip(), most) or (
+            problem = check_text(after.strip(), max_length) or (
                 check_marks(after) if passage.kind in _BLOCKS else None
             )
             if problem is None:
@@ -260,8 +271,8 @@ class Text:
                 self.unplaced.append(Unplaced(words, problem, by))
 
     def _without_deadline(self, steps: Sequence[Step]) -> list[Step]:
-        """The steps of the text alone; a changed deadline, which no change of a text can hold, is told."""
-        places = [n for n, one in enumerate(steps) if one.char is not None and one.char.start is None]
+        """Remove the deadline from *steps*, and report any edit to it, which a text change cannot express."""
+        places = [n for n, step in enumerate(steps) if step.char is not None and step.char.start is None]
         if not places:
             return list(steps)
         first, last = places[0], places[-1]
@@ -272,10 +283,10 @@ class Text:
         ):
             last += 1
         edited = steps[first : last + 1]
-        if any(one.state is not ChangeState.same for one in edited):
-            old = "".join(one.text for one in edited if one.char is not None)
-            new = "".join(one.text for one in edited if one.state is not ChangeState.gone)
-            by = next((one.by for one in edited if one.by), None)
+        if any(step.state is not ChangeState.same for step in edited):
+            old = "".join(step.text for step in edited if step.char is not None)
+            new = "".join(step.text for step in edited if step.state is not ChangeState.gone)
+            by = next((step.by for step in edited if step.by), None)
             self.unplaced.append(Unplaced(f"{old.strip()} → {new.strip() or '—'}", _DEADLINE, by))
         return [*steps[:first], *steps[last + 1 :]]
 
@@ -288,12 +299,12 @@ class Text:
         else:
             text = segment.text.strip()
             if len(text) <= MAX_TEXT:
-                text = source_of([step_of(one) for one in segment.atoms], PassageKind.paragraph)
+                text = source_of([step_of(char) for char in segment.atoms], PassageKind.paragraph)
             problem = check_text(text, MAX_TEXT) or check_marks(text)
             if problem is not None:
                 self._tell(text, problem, segment.atoms)
                 return
-            by = next((one.by for one in segment.atoms if one.by), None) or self._cause(segment.atoms)
+            by = next((char.by for char in segment.atoms if char.by), None) or self._cause(segment.atoms)
             demand = segment.list_id in self._lists
             change = Change(ChangeKind.insert, before.place, text=text, demand=demand)
             assert segment.before is not None
@@ -303,16 +314,18 @@ class Text:
         passage = self.some[number]
         if passage.language not in self.languages or passage.kind is PassageKind.guide:
             return
-        own = self._own[number]
-        by = next((one.by for one in own if one.by), None) or (self._cause(own) if own else self._untracked)
+        originals = self._own[number]
+        by = next((char.by for char in originals if char.by), None) or (
+            self._cause(originals) if originals else self._untracked
+        )
         if passage.kind in _BLOCKS:
             yield number, Found(passage.language, Change(ChangeKind.remove, passage.place), by)
         else:
             self.unplaced.append(Unplaced(passage.text, _HEADING_GONE, by))
 
     def _tell(self, text: str, why: LazyMessage, atoms: Sequence[TrackedChar]) -> None:
-        self.unplaced.append(Unplaced(text.strip(), why, next((one.by for one in atoms if one.by), None)))
+        self.unplaced.append(Unplaced(text.strip(), why, next((char.by for char in atoms if char.by), None)))
 
 
 def _sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
-    return [Section(name, "", tuple(some)) for name, some in blocks.items()]
+    return [Section(name, "", tuple(section_blocks)) for name, section_blocks in blocks.items()]

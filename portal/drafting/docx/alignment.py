@@ -1,8 +1,8 @@
-"""Which paragraph of a Word file is which passage of the letter, and what was changed without a trace. Pure.
+"""Match a Word file's paragraphs to the letter's passages, and detect untracked changes.
 
-Bookmarks say it where they are sound; else the words do (`portal.drafting.text.alignment`). What stands in the
-file before its tracked changes is compared with the revision: where they differ, somebody changed the text
-with tracking switched off, and the difference is put into the stream as if it had been tracked.
+Paragraphs are matched by bookmark where that is reliable, and otherwise by text
+(`portal.drafting.text.alignment`). The file's text before its tracked changes is then compared with the
+revision. Any difference was made with tracking off, and is added to the stream as if it had been tracked.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from portal.drafting.text.document import Block, BlockKind, Section
 from portal.drafting.text.redline import tokens
 
 _MOST_PAIRS: Final = 100_000
-"""Paragraphs held against passages: a file with more has another text, and nobody waits to hear it."""
+"""Maximum paragraph-passage pairs for fuzzy matching. More would be slow and imply a different text."""
 _STATES_BEFORE: Final = (ChangeState.same, ChangeState.gone)
 
 
@@ -31,98 +31,103 @@ def placed(
     names: Mapping[tuple[str, Place], str],
     untracked: ChangeAuthor,
 ) -> list[TrackedChar]:
-    """The stream with every character of the letter tied to its passage, *untracked* changes put in."""
+    """Link the stream's characters to their passages, attributing untracked changes to *untracked*."""
     paragraphs = _before(stream)
-    texts = [_text(one) for one in paragraphs]
+    texts = [_text(chars) for chars in paragraphs]
     matched = _in_order(_matched(paragraphs, texts, some, names))
-    found: list[TrackedChar] = []
+    aligned: list[TrackedChar] = []
     for number, paragraph in enumerate(paragraphs):
         if number in matched:
-            found += _tied(paragraph, texts[number], some[matched[number]], untracked)
+            aligned += _tied(paragraph, texts[number], some[matched[number]], untracked)
         else:
-            found += _strange(paragraph, untracked)
-    return found
+            aligned += _strange(paragraph, untracked)
+    return aligned
 
 
 def _before(stream: Sequence[TrackedChar]) -> list[list[TrackedChar]]:
-    """The paragraphs as they were before the tracked changes."""
-    found: list[list[TrackedChar]] = [[]]
+    """Split the stream into paragraphs as they were before the tracked changes."""
+    paragraphs: list[list[TrackedChar]] = [[]]
     for atom in stream:
-        found[-1].append(atom)
+        paragraphs[-1].append(atom)
         if atom.ends is not None and atom.state is not ChangeState.added:
-            found.append([])
-    return [one for one in found if one]
+            paragraphs.append([])
+    return [paragraph for paragraph in paragraphs if paragraph]
 
 
 def _text(paragraph: Sequence[TrackedChar]) -> str:
-    return "".join(one.text for one in paragraph if one.ends is None and one.state in _STATES_BEFORE)
+    return "".join(char.text for char in paragraph if char.ends is None and char.state in _STATES_BEFORE)
 
 
 def _matched(
     paragraphs: Sequence[Sequence[TrackedChar]],
     texts: Sequence[str],
-    some: Sequence[Passage],
+    passages: Sequence[Passage],
     names: Mapping[tuple[str, Place], str],
 ) -> dict[int, int]:
-    """Which paragraph is which passage, by their numbers."""
-    found: dict[int, int] = {}
-    left = dict(enumerate(some))
+    """Map paragraph indexes to passage indexes: by bookmark, then by equal text, then by similarity."""
+    matches: dict[int, int] = {}
+    unmatched = dict(enumerate(passages))
 
     def take(paragraph: int, passage: int) -> None:
-        if paragraph not in found and passage in left:
-            found[paragraph] = passage
-            del left[passage]
+        if paragraph not in matches and passage in unmatched:
+            matches[paragraph] = passage
+            del unmatched[passage]
 
-    numbers = {names[one.language, one.place]: number for number, one in enumerate(some)}
+    numbers = {
+        names[candidate.language, candidate.place]: number for number, candidate in enumerate(passages)
+    }
     for number, paragraph in enumerate(paragraphs):
         for name in (name for atom in paragraph if atom.ends for name in atom.ends.names if name in numbers):
-            there = some[numbers[name]]
+            bookmarked = passages[numbers[name]]
             if texts[number] and (
-                there.kind is PassageKind.guide
-                or Indel.normalized_similarity(texts[number], there.text) >= ALIKE
+                bookmarked.kind is PassageKind.guide
+                or Indel.normalized_similarity(texts[number], bookmarked.text) >= ALIKE
             ):
                 take(number, numbers[name])
     equal: dict[str, list[int]] = defaultdict(list)
-    for passage, one in left.items():
-        equal[one.text].append(passage)
+    for passage, candidate in unmatched.items():
+        equal[candidate.text].append(passage)
     for number, text in enumerate(texts):
-        if number not in found and equal.get(text):
+        if number not in matches and equal.get(text):
             take(number, equal[text].pop(0))
-    for number, passage in _alike(texts, some, found, left):
+    for number, passage in _alike(texts, passages, matches, unmatched):
         take(number, passage)
-    return found
+    return matches
 
 
 def _alike(
-    texts: Sequence[str], some: Sequence[Passage], found: Mapping[int, int], left: Mapping[int, Passage]
+    texts: Sequence[str],
+    passages: Sequence[Passage],
+    matches: Mapping[int, int],
+    unmatched: Mapping[int, Passage],
 ) -> Iterator[tuple[int, int]]:
-    """Paragraphs whose words, not whose bookmarks, say which passages they are."""
+    """Yield (paragraph index, passage index) for the remaining paragraphs, matched by similarity."""
 
-    def section(one: Passage) -> str:
-        return f"{one.language}/{one.place[0]}"
+    def section(candidate: Passage) -> str:
+        return f"{candidate.language}/{candidate.place[0]}"
 
     old: dict[str, list[Block]] = defaultdict(list)
-    for number, one in left.items():
-        old[section(one)].append(Block(str(number), BlockKind.paragraph, one.text))
+    for number, candidate in unmatched.items():
+        old[section(candidate)].append(Block(str(number), BlockKind.paragraph, candidate.text))
     new: dict[str, list[Block]] = defaultdict(list)
-    here = section(some[0])
+    current_section = section(passages[0])
     for number, text in enumerate(texts):
-        if number in found:
-            here = section(some[found[number]])
+        if number in matches:
+            current_section = section(passages[matches[number]])
         elif text.strip():
-            new[here].append(Block(str(number), BlockKind.paragraph, text))
-    if len(left) * (len(texts) - len(found)) > _MOST_PAIRS:
+            new[current_section].append(Block(str(number), BlockKind.paragraph, text))
+    if len(unmatched) * (len(texts) - len(matches)) > _MOST_PAIRS:
         return
     for (_, number_), (_, passage) in continued(_sections(old), _sections(new)).items():
         yield int(number_), int(passage)
 
 
 def _sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
-    return [Section(name, "", tuple(some)) for name, some in blocks.items()]
+    return [Section(name, "", tuple(section_blocks)) for name, section_blocks in blocks.items()]
 
 
 def _in_order(matched: Mapping[int, int]) -> dict[int, int]:
-    """The most of *matched* that keep the letter's order; the others were moved."""
+    """Return the largest subset of *matched* that is in the letter's order. The rest were moved."""
     ends: list[int] = []
     chains: list[tuple[tuple[int, int], int | None]] = []
     at: list[int] = []
@@ -131,16 +136,16 @@ def _in_order(matched: Mapping[int, int]) -> dict[int, int]:
         chains.append(((paragraph, passage), at[place - 1] if place else None))
         ends[place : place + 1] = [passage]
         at[place : place + 1] = [len(chains) - 1]
-    found: dict[int, int] = {}
+    ordered: dict[int, int] = {}
     link: int | None = at[-1] if at else None
     while link is not None:
         (paragraph, passage), link = chains[link]
-        found[paragraph] = passage
-    return found
+        ordered[paragraph] = passage
+    return ordered
 
 
 def _strange(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Iterator[TrackedChar]:
-    """A paragraph that the revision does not have, and that no tracked change put in."""
+    """Mark a paragraph that matches no passage as an untracked insertion."""
     for atom in paragraph:
         if atom.state is ChangeState.same:
             atom.state, atom.by = ChangeState.added, untracked
@@ -152,8 +157,8 @@ def _strange(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Itera
 def _tied(
     paragraph: Sequence[TrackedChar], text: str, passage: Passage, untracked: ChangeAuthor
 ) -> Iterator[TrackedChar]:
-    """The paragraph's characters tied to those of *passage*, with what differs from it."""
-    if passage.kind is PassageKind.guide:  # which may have said something else when the file was written
+    """Link a paragraph's characters to those of *passage*, marking differences as untracked changes."""
+    if passage.kind is PassageKind.guide:  # Its wording may have changed since the export.
         for atom in paragraph:
             atom.passage = passage if atom.state is ChangeState.same else None
             yield atom
@@ -177,25 +182,25 @@ def _tied(
             elif atom.state is ChangeState.same:
                 atom.state, atom.by = ChangeState.added, untracked
                 yield atom
-            # else it was put in without a trace and taken out with one
+            # Otherwise an untracked insertion was removed by a tracked deletion.
     yield from _lost(steps, passage, untracked)
 
 
 def _lost(
     steps: Iterable[tuple[ChangeState, int]], passage: Passage, by: ChangeAuthor
 ) -> Iterator[TrackedChar]:
-    """Characters of the passage that the file does not have."""
+    """Yield deletions for the characters of the passage that are missing from the file."""
     for _state, place in steps:
         char = passage.chars[place]
         yield TrackedChar(char.text, ChangeState.gone, by, passage=passage, char=char)
 
 
 _TOO_SHORT: Final = 3
-"""Fewer characters that are the same between two changes make them one: people replace phrases."""
+"""Two changes separated by fewer unchanged characters are merged, as people replace whole phrases."""
 
 
 def differences(old: str, new: str) -> Iterator[tuple[ChangeState, int]]:
-    """From *old* to *new* by words, one character at a time: same and gone with the place in *old*."""
+    """Diff by word and yield (state, index in *old*) per character. The index is 0 for insertions."""
     before, after = tokens(old), tokens(new)
     at, steps = 0, list(Indel.opcodes(before, after))
     for number, step in enumerate(steps):

@@ -1,6 +1,6 @@
-"""A Word document as one stream of characters, each with who put it in or took it out. Pure.
+"""Flatten a Word document into a stream of characters, each with its tracked-change state and author.
 
-A paragraph's end is a character too, as in Word: taking it out joins two paragraphs, putting one in splits.
+As in Word, a paragraph mark is a character: deleting it joins two paragraphs, and inserting it splits one.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from portal.drafting.docx.structure import NOTE_MARK, Char, Passage, W
 from portal.drafting.text.document import unprintable
 
 MAX_CHARACTERS: Final = 500_000
-"""Characters that are read of a file; a letter has 120,000 in each language at most."""
+"""Maximum number of characters read from a file. A letter has at most 120,000 per language."""
 MAX_REMARKED: Final = 20 * MAX_CHARACTERS
-"""Characters of all comments' passages together."""
+"""Maximum total length of the ranges that comments refer to, in characters."""
 _UTC: Final = "{http://schemas.microsoft.com/office/word/2023/wordml/word16du}dateUtc"
 
 
 class ChangeState(StrEnum):
-    """What changes that were tracked, or found by comparing, did to a character."""
+    """Whether a character is unchanged, inserted or deleted, by a tracked change or according to a diff."""
 
     same = "same"
     added = "added"
@@ -32,7 +32,7 @@ class ChangeState(StrEnum):
 
 @dataclass(frozen=True)
 class ChangeAuthor:
-    """Who changed something, and when (UTC); not ``tracked``: found by comparing, perhaps another."""
+    """The author and time (UTC) of a change. For an untracked change, the author is a guess."""
 
     author: str
     at: datetime | None
@@ -41,9 +41,9 @@ class ChangeAuthor:
 
 @dataclass(eq=False, slots=True)
 class TrackedChar:
-    """A character of the file, a footnote, or the end of a paragraph (then ``ends`` says of which kind).
+    """A character, footnote or paragraph mark (then ``ends`` is set) in the file.
 
-    ``passage`` and ``char`` are what of the letter it is, once that is known.
+    ``passage`` and ``char`` link it to the letter once the file has been aligned.
     """
 
     text: str
@@ -58,7 +58,7 @@ class TrackedChar:
 
 @dataclass(frozen=True)
 class Ending:
-    """What the file says of a paragraph: its style, the list that it is numbered in, the bookmarks in it."""
+    """A paragraph's style, numbering list and bookmark names."""
 
     style: str
     list_id: str
@@ -67,7 +67,7 @@ class Ending:
 
 @dataclass
 class Remark:
-    """A comment: what it says, and the characters it is about."""
+    """A Word comment and the characters that it refers to."""
 
     text: str
     by: ChangeAuthor
@@ -76,43 +76,43 @@ class Remark:
 
 @dataclass(frozen=True)
 class Loose:
-    """Text outside of the letter's paragraphs: a text box, a header, a picture."""
+    """Content outside the letter's paragraphs: a text box, or an image (then ``text`` is empty)."""
 
     text: str
     by: ChangeAuthor | None
 
 
 def tag(element: Any) -> str:
-    """An element's name without the namespace; empty for what is not Word's."""
+    """Return an element's local name, or "" if it is not in the WordprocessingML namespace."""
     name = element.tag
     return name.removeprefix(f"{{{W}}}") if isinstance(name, str) and name.startswith(f"{{{W}}}") else ""
 
 
 def value(parent: Any, *path: str) -> str:
-    """The ``w:val`` at the end of a path below *parent*, or nothing."""
-    found = None if parent is None else parent.find("/".join(f"{{{W}}}{one}" for one in path))
-    return "" if found is None else found.get(f"{{{W}}}val", "")
+    """Return the ``w:val`` attribute of the element at *path* under *parent*, or ""."""
+    element = None if parent is None else parent.find("/".join(f"{{{W}}}{name}" for name in path))
+    return "" if element is None else element.get(f"{{{W}}}val", "")
 
 
 def words_of(element: Any) -> str:
-    """All text in an element, without characters that nobody can see."""
-    text = "".join(one.text or "" for one in element.iter(f"{{{W}}}t"))
-    return "".join(one for one in text if unprintable(one) is None)
+    """Return all text in an element, without invisible characters."""
+    text = "".join(node.text or "" for node in element.iter(f"{{{W}}}t"))
+    return "".join(char for char in text if unprintable(char) is None)
 
 
 def by_of(element: Any) -> ChangeAuthor:
-    """Who made a tracked change or a comment."""
-    author = "".join(one for one in element.get(f"{{{W}}}author", "") if unprintable(one) is None)
-    # Word writes its own clock's time as if it were UTC; newer ones say UTC beside it.
-    given = element.get(_UTC) or element.get(f"{{{W}}}date") or ""
-    return ChangeAuthor(author.strip()[:200], instant_of(given) or instant_of(f"{given}Z"))
+    """Return the author and time of a tracked change or comment."""
+    author = "".join(char for char in element.get(f"{{{W}}}author", "") if unprintable(char) is None)
+    # Word writes local time as if it were UTC. Newer versions add the real UTC time in ``dateUtc``.
+    timestamp = element.get(_UTC) or element.get(f"{{{W}}}date") or ""
+    return ChangeAuthor(author.strip()[:200], instant_of(timestamp) or instant_of(f"{timestamp}Z"))
 
 
 _INSIDE: Final = frozenset(
     {"hyperlink", "smartTag", "sdt", "sdtContent", "fldSimple", "customXml", "bdo", "dir", "ruby", "rubyBase"}
 )
 _SIGNS: Final = {"tab": " ", "ptab": " ", "br": " ", "cr": " ", "noBreakHyphen": "-", "sym": "�"}
-"""What stands for a character in a run; a symbol of a font of its own cannot be known."""
+"""Text equivalents of special run elements. A symbol in a custom font cannot be decoded."""
 _PICTURES: Final = frozenset({"drawing", "pict", "object"})
 _EMPHASISED: Final = frozenset({"Emphasis", "Strong"})
 _CHANGES: Final = {
@@ -125,7 +125,7 @@ _OFF: Final = frozenset({"0", "false", "off", "none"})
 
 
 class Reader:
-    """Reads the paragraphs of a body; ``remarks`` are the comments by their ids, filled on the way."""
+    """A reader for a document body. It also fills in the range of each of *remarks*, keyed by comment id."""
 
     def __init__(self, notes: Mapping[str, Any], remarks: Mapping[str, Remark]) -> None:
         self._notes, self._remarks = dict(notes), remarks
@@ -134,44 +134,44 @@ class Reader:
         self._last: TrackedChar | None = None
         self.loose: list[Loose] = []
         self.hidden = 0
-        """Invisible characters that were left out."""
+        """The number of invisible characters that were dropped."""
         self.read = self._remarked = 0
 
     def stream(self, body: Any) -> list[TrackedChar]:
-        """All paragraphs in the order of the text, also those in tables."""
-        found: list[TrackedChar] = []
+        """Return the characters of all paragraphs in document order, including those in tables."""
+        chars: list[TrackedChar] = []
         for element in body.iter(f"{{{W}}}p", f"{{{W}}}bookmarkStart"):
             if tag(element) == "bookmarkStart":
                 self._names.append(element.get(f"{{{W}}}name", ""))
-            elif any(tag(one) == "p" for one in element.iterancestors()):
+            elif any(tag(ancestor) == "p" for ancestor in element.iterancestors()):
                 self._box(element)
             else:
-                found += self.paragraph(element)
-        return found
+                chars += self.paragraph(element)
+        return chars
 
     def _box(self, paragraph: Any) -> None:
-        """A paragraph in a text box; Word writes it twice, once for old programs."""
-        if all("Fallback" not in str(one.tag) for one in paragraph.iterancestors()):
+        """Record a paragraph in a text box, skipping the fallback copy that Word writes for old versions."""
+        if all("Fallback" not in str(ancestor.tag) for ancestor in paragraph.iterancestors()):
             self.loose.append(Loose(words_of(paragraph), None))
 
     def paragraph(self, element: Any) -> list[TrackedChar]:
-        """A paragraph's characters and its end."""
+        """Return a paragraph's characters, followed by its paragraph mark."""
         properties = element.find(f"{{{W}}}pPr")
-        names = [one.get(f"{{{W}}}name", "") for one in element.iter(f"{{{W}}}bookmarkStart")]
+        names = [child.get(f"{{{W}}}name", "") for child in element.iter(f"{{{W}}}bookmarkStart")]
         ending = Ending(
             value(properties, "pStyle"), value(properties, "numPr", "numId"), (*self._names, *names)
         )
         self._names.clear()
-        found = list(self._inline(element, ChangeState.same, None))
+        chars = list(self._inline(element, ChangeState.same, None))
         mark = TrackedChar("\n", ChangeState.same, ends=ending)
         of_mark = None if properties is None else properties.find(f"{{{W}}}rPr")
-        for one in () if of_mark is None else of_mark:
-            state = _CHANGES.get(tag(one), ChangeState.same)
+        for child in () if of_mark is None else of_mark:
+            state = _CHANGES.get(tag(child), ChangeState.same)
             if ChangeState.same not in {state, mark.state} and state is not mark.state:
-                return found  # put in and taken out again: neither text has it
+                return chars  # The mark was inserted and then deleted, so neither version has it.
             if state is not ChangeState.same:
-                mark.state, mark.by = state, by_of(one)
-        return [*found, mark]
+                mark.state, mark.by = state, by_of(child)
+        return [*chars, mark]
 
     def _inline(self, parent: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         for element in parent:
@@ -184,7 +184,7 @@ class Reader:
                     yield from self._inline(element, inner, by_of(element))
                 elif inner is state:
                     yield from self._inline(element, state, by)
-                # else it was put in and taken out again: neither text has it
+                # Otherwise it was inserted and then deleted, so neither version has it.
             elif name in _INSIDE:
                 yield from self._inline(element, state, by)
             elif name == "commentRangeStart":
@@ -195,31 +195,31 @@ class Reader:
     def _run(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         properties = element.find(f"{{{W}}}rPr")
         emphasis = value(properties, "rStyle") in _EMPHASISED or any(
-            one.get(f"{{{W}}}val", "1") not in _OFF
+            child.get(f"{{{W}}}val", "1") not in _OFF
             for name in ("b", "i")
-            for one in (() if properties is None else properties.findall(f"{{{W}}}{name}"))
+            for child in (() if properties is None else properties.findall(f"{{{W}}}{name}"))
         )
-        about = [self._remarks[remark] for remark in sorted(self._open & self._remarks.keys())]
-        for one in element:
-            for atom in self._atoms(one, state, by):
+        open_remarks = [self._remarks[remark] for remark in sorted(self._open & self._remarks.keys())]
+        for child in element:
+            for atom in self._atoms(child, state, by):
                 atom.emphasis = emphasis
-                self._remarked += len(about)
+                self._remarked += len(open_remarks)
                 if self._remarked > MAX_REMARKED:
                     raise OverflowError
-                for remark in about:
+                for remark in open_remarks:
                     remark.atoms.append(atom)
                 self._last = atom
                 yield atom
 
     def _atoms(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
-        """What one child of a run is in the text."""
+        """Yield the characters for one child element of a run."""
         name = tag(element)
         if name in {"t", "delText"}:
             yield from self._words(element.text or "", state, by)
         elif name in _SIGNS:
             yield TrackedChar(_SIGNS[name], state, by)
         elif name in {"footnoteReference", "endnoteReference"}:
-            # Taken out: a note that names notes, or itself, would be read again and again.
+            # Read each note only once, so that notes referring to notes cannot cause endless recursion.
             note = self._notes.pop(f"{name[:-9]}s/{element.get(f'{{{W}}}id')}", None)
             yield TrackedChar(NOTE_MARK, state, by, note=[] if note is None else self._note(note))
         elif name in _INSIDE:
@@ -229,13 +229,13 @@ class Reader:
         elif name == "commentReference":
             remark = self._remarks.get(element.get(f"{{{W}}}id", ""))
             if remark is not None and not remark.atoms and self._last is not None:
-                remark.atoms.append(self._last)  # a comment at a point: about what is before it
+                remark.atoms.append(self._last)  # A comment without a range refers to the last character.
 
     def _words(self, text: str, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         self.read += len(text)
         if self.read > MAX_CHARACTERS:
             raise OverflowError
-        plain = text.isprintable()  # of the whole at once: most text is
+        plain = text.isprintable()  # Fast path: most text is entirely printable.
         for character in text:
             if plain or unprintable(character) is None:
                 yield TrackedChar(character, state, by)
@@ -243,12 +243,12 @@ class Reader:
                 self.hidden += 1
 
     def _note(self, element: Any) -> list[TrackedChar]:
-        """A footnote's characters; several paragraphs become one."""
-        found: list[TrackedChar] = []
+        """Return a footnote's characters, joining its paragraphs with spaces."""
+        chars: list[TrackedChar] = []
         for paragraph in element.iter(f"{{{W}}}p"):
-            if found:
-                found.append(TrackedChar(" ", found[-1].state, found[-1].by))
-            found += self._inline(paragraph, ChangeState.same, None)
-        while found and found[0].text.isspace():
-            del found[0]
-        return found
+            if chars:
+                chars.append(TrackedChar(" ", chars[-1].state, chars[-1].by))
+            chars += self._inline(paragraph, ChangeState.same, None)
+        while chars and chars[0].text.isspace():
+            del chars[0]
+        return chars

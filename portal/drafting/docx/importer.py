@@ -1,4 +1,4 @@
-"""What somebody takes of a Word file that came back: proposals and comments, all or none. Use case."""
+"""Import the selected changes and comments from a Word file, in one transaction."""
 
 from __future__ import annotations
 
@@ -25,30 +25,30 @@ def take(
     audience: Audience,
     file_name: str,
 ) -> None:
-    """Make each of *changes* a proposal and each of *comments* a comment, on the revision they speak of.
+    """Create a proposal for each of *changes* and a comment for each of *comments*.
 
-    Whoever brings the file proposes and comments: the names in it are what somebody typed into Word.
+    The uploader is recorded as their author, because author names in a Word file are not verified.
     """
     require_permission(act, Permission.comment_write)
-    for language in dict.fromkeys(one.language for one in changes):
+    for language in dict.fromkeys(item.language for item in changes):
         proposals.propose(
             session,
             act,
             revision_id=revision_id,
             language=language,
-            changes=[one.change for one in changes if one.language == language],
+            changes=[item.change for item in changes if item.language == language],
             reason="",
             audience=audience,
             source=file_name,
         )
-    for one in comments:
+    for item in comments:
         discussion_comments.comment(
             session,
             act,
             revision_id=revision_id,
-            language=one.language,
-            place=one.place,
-            quote=one.quoted,
-            text=one.text,
+            language=item.language,
+            place=item.place,
+            quote=item.quoted,
+            text=item.text,
             audience=audience,
         )

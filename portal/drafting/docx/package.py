@@ -1,7 +1,7 @@
-"""A .docx from outside, opened with care: what it may be, how much of it is read, and as which XML. Pure.
+"""Safely open an untrusted .docx file, with limits against ZIP bombs and XML external entities (XXE).
 
-Nothing in the file is ever followed or carried out: no entity, no link, no macro, no picture. Parts that
-are not read are not unpacked either.
+Entities, links, macros and images are never resolved or executed. Parts that are not needed are not
+decompressed.
 """
 
 from __future__ import annotations
@@ -21,22 +21,22 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.docx.structure import CONTENT_TYPES, RELATIONS, W
 
 MAX_BYTES: Final = 10 * 2**20
-"""Of the file as it is sent."""
+"""Maximum size of the uploaded file, in bytes."""
 MAX_READ: Final = 30 * 2**20
-"""Bytes of all parts that are read, once unpacked; a letter of 100 pages has one or two million."""
+"""Maximum total uncompressed bytes of the parts that are read. A 100-page letter has 1 to 2 MB."""
 MAX_PARTS: Final = 1_000
 _HARMLESS: Final = frozenset({"hyperlink", "attachedTemplate"})
-"""What Word writes with an address outside into any letter; the others would be loaded when it is opened."""
+"""External relationships that are normal in Word files. Other types would load content on opening."""
 
 
 def refused(sentence: LazyMessage) -> ValidationError:
-    """Why the file is not read."""
+    """Return the `ValidationError` that rejects the file with the message *sentence*."""
     return ValidationError([FieldError("file", sentence)], sentence)
 
 
 @dataclass(frozen=True)
 class Opened:
-    """The parts of a file that are read, as XML roots; ``about`` are its document properties by name."""
+    """The parsed XML parts of a file. ``about`` holds its document properties by name."""
 
     body: Any
     notes: Mapping[str, Any]
@@ -46,7 +46,7 @@ class Opened:
 
 
 def opened(data: bytes) -> Opened:
-    """The file's parts. Raises `ValidationError` with the reason where it is no Word file, or none that is safe."""
+    """Parse the parts of a .docx file. Raises `ValidationError` if it is not a Word file or is unsafe."""
     if len(data) > MAX_BYTES:
         raise refused(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if data.startswith(b"\xd0\xcf\x11\xe0"):
@@ -96,21 +96,24 @@ class _Package:
         if "[Content_Types].xml" not in self._names:
             raise refused(msg("This is no Word file (.docx), or it is damaged."))
         types = self._xml("[Content_Types].xml")
-        kinds = [one.get("ContentType", "") for one in types.iter(f"{{{CONTENT_TYPES}}}*")]
+        kinds = [element.get("ContentType", "") for element in types.iter(f"{{{CONTENT_TYPES}}}*")]
         if any("macroEnabled" in kind or "vbaProject" in kind for kind in kinds) or any(
             name.lower().endswith("vbaproject.bin") for name in self._names
         ):
             raise refused(msg("The file has macros. Save it as a Word document without macros (.docx)."))
 
     def _relations(self, part: str) -> Iterator[tuple[str, str]]:
-        """The parts that *part* names, as kind and path. Raises `ValidationError` for one outside."""
+        """Yield (type, path) for each internal relationship of *part*.
+
+        Raises `ValidationError` for an external relationship of a type that is not allowed.
+        """
         folder, name = posixpath.split(part)
         path = posixpath.join(folder, "_rels", f"{name}.rels")
         if path not in self._names:
             return
-        for one in self._xml(path).iter(f"{{{RELATIONS}}}Relationship"):
-            kind, target = one.get("Type", "").rpartition("/")[2], one.get("Target", "")
-            if one.get("TargetMode") != "External":
+        for relationship in self._xml(path).iter(f"{{{RELATIONS}}}Relationship"):
+            kind, target = relationship.get("Type", "").rpartition("/")[2], relationship.get("Target", "")
+            if relationship.get("TargetMode") != "External":
                 yield kind, posixpath.normpath(posixpath.join("/", folder, target)).lstrip("/")
             elif kind not in _HARMLESS:
                 raise refused(
@@ -121,20 +124,20 @@ class _Package:
                 )
 
     def _about(self) -> dict[str, str]:
-        """Document properties: the portal's own, and ``lastModifiedBy``."""
-        found: dict[str, str] = {}
+        """Return the custom and core document properties, which include ``lastModifiedBy``."""
+        properties: dict[str, str] = {}
         for path in ("docProps/custom.xml", "docProps/core.xml"):
             if path in self._names:
-                for one in self._xml(path):
-                    name = one.get("name") or etree.QName(one).localname
-                    found[name] = "".join(one.itertext())[:200]
-        return found
+                for element in self._xml(path):
+                    name = element.get("name") or etree.QName(element).localname
+                    properties[name] = "".join(element.itertext())[:200]
+        return properties
 
     def _xml(self, name: str) -> Any:
-        """A part's root element. Raises `ValidationError` for a bomb, a document type, and what is no XML."""
+        """Parse a part. Raises `ValidationError` for a ZIP bomb, a DTD or malformed XML."""
         with self._archive.open(name) as file:
             data = file.read(self._left + 1)
-        self._left -= len(data)  # also of a part that is named, and read, again
+        self._left -= len(data)  # A part that is read repeatedly counts each time.
         if self._left < 0:
             raise refused(msg("The file has far more text than a letter can have."))
         parser = etree.XMLParser(

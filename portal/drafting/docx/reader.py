@@ -1,4 +1,4 @@
-"""What came back in a Word file: changes of the letter's wording, comments, and what fits nowhere. Pure."""
+"""Extract changes and comments from an edited Word file, and report what cannot be imported."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ from portal.drafting.text.document import Document
 
 MAX_PARAGRAPHS: Final = 5_000
 MAX_COMMENT: Final = 4_000
-"""Characters, as of a comment that is written on a page (`discussing.MAX_WORDS`)."""
+"""Maximum length of a comment, in characters; the same as `policy.MAX_COMMENT_LENGTH`."""
 _FORMATTING: Final = tuple(
-    f"{{{W}}}{one}Change" for one in ("rPr", "pPr", "sectPr", "tblPr", "tcPr", "trPr", "numbering")
+    f"{{{W}}}{name}Change" for name in ("rPr", "pPr", "sectPr", "tblPr", "tcPr", "trPr", "numbering")
 )
 
 
 @dataclass(frozen=True)
 class Comment:
-    """A comment on the passage at ``place``; ``quoted`` are the words it is about."""
+    """A comment on the passage at ``place``. ``quoted`` is the text that it refers to."""
 
     language: str
     place: Place
@@ -46,10 +46,10 @@ class Comment:
 
 @dataclass(frozen=True)
 class Reading:
-    """All that a file brings back.
+    """Everything extracted from an edited file.
 
-    ``missing`` languages are not in the file, and nothing is said of them; ``formatting`` changes and
-    ``hidden`` characters, which nobody can see, were left out.
+    ``missing`` lists the languages absent from the file, for which no changes are reported. ``formatting``
+    and ``hidden`` count the formatting changes and invisible characters that were ignored.
     """
 
     changes: tuple[Found, ...]
@@ -61,16 +61,16 @@ class Reading:
 
 
 def written_from(file: Opened) -> str | None:
-    """The digest of the revision that the file was written from, if it still says so."""
+    """Return the digest of the revision that the file was exported from, if the file still has it."""
     return file.about.get(DIGEST_NAME)
 
 
 @no_search_for_cycles()
 def read(file: Opened, document: Document, revision: int) -> Reading:
-    """What was changed and said since *document*, revision number *revision*, was written as this file.
+    """Extract the changes and comments made since *document* (number *revision*) was exported as *file*.
 
-    `wording.applied` with all changes of a language gives the text as it stands in the file with all tracked
-    changes accepted. Raises `Invalid` where the file has another text.
+    Passing all changes of a language to `edits.apply_changes` gives the file's text with all tracked changes
+    accepted. Raises `ValidationError` if the file is too long or contains a different text.
     """
     remarks = _remarks(file.comments)
     reader = Reader(file.notes, remarks)
@@ -78,63 +78,63 @@ def read(file: Opened, document: Document, revision: int) -> Reading:
         stream = reader.stream(file.body)
     except OverflowError as error:
         raise refused(msg("The file has far more text than a letter can have.")) from error
-    if sum(one.ends is not None for one in stream) > MAX_PARAGRAPHS:
+    if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:
         raise refused(msg("The file has far more text than a letter can have."))
-    some = passages(document, revision)
+    docx_passages = passages(document, revision)
     untracked = ChangeAuthor(file.about.get("lastModifiedBy", ""), None, tracked=False)
-    text = Text(some, placed(stream, some, bookmarks(some), untracked), untracked)
+    text = Text(docx_passages, placed(stream, docx_passages, bookmarks(docx_passages), untracked), untracked)
     if not text.languages:
         raise refused(msg("This is another text: none of the letter’s passages is in the file."))
     text.settle()
-    changes = sorted(text.changes(), key=lambda one: one[0])
+    changes = sorted(text.changes(), key=lambda item: item[0])
     comments, lost = _comments(remarks, text)
     return Reading(
-        tuple(found for _, found in changes),
+        tuple(change for _, change in changes),
         tuple(comments),
         (*text.unplaced, *lost, *_loose(reader.loose), *_elsewhere(file.others)),
-        tuple(one for one in document.languages if one not in text.languages),
+        tuple(language for language in document.languages if language not in text.languages),
         sum(1 for _ in file.body.iter(*_FORMATTING)),
         reader.hidden,
     )
 
 
-# --- comments, and what stands elsewhere ----------------------------------------------------------
+# --- Comments and content outside the body ---
 
 
 def _remarks(comments: Any) -> dict[str, Remark]:
-    """The comments of the file by their ids, in their order."""
-    found: dict[str, Remark] = {}
-    for one in () if comments is None else comments:
-        if tag(one) == "comment":
-            lines = [words_of(line) for line in one.iter(f"{{{W}}}p")]
-            found[one.get(f"{{{W}}}id", "")] = Remark("\n".join(lines).strip(), by_of(one))
-    return found
+    """Return the file's comments by id, in order."""
+    remarks: dict[str, Remark] = {}
+    for element in () if comments is None else comments:
+        if tag(element) == "comment":
+            lines = [words_of(line) for line in element.iter(f"{{{W}}}p")]
+            remarks[element.get(f"{{{W}}}id", "")] = Remark("\n".join(lines).strip(), by_of(element))
+    return remarks
 
 
 def _comments(remarks: Mapping[str, Remark], text: Text) -> tuple[list[Comment], list[Unplaced]]:
     inside = {id(atom): segment for segment in text.segments for atom in segment.atoms} if remarks else {}
-    found, lost = [], []
+    comments, unplaced = [], []
     for remark in remarks.values():
-        passage = next((one.passage for one in remark.atoms if one.passage is not None), None)
-        words = _quoted([one for one in remark.atoms if one.passage is passage])
-        if passage is None:  # it is about something new: then it is on what that stands in, or behind
-            near = next((inside[id(one)] for one in remark.atoms if id(one) in inside), None)
+        passage = next((char.passage for char in remark.atoms if char.passage is not None), None)
+        words = _quoted([char for char in remark.atoms if char.passage is passage])
+        if passage is None:  # A comment on new text goes to the passage that contains or precedes it.
+            near = next((inside[id(char)] for char in remark.atoms if id(char) in inside), None)
             number = None if near is None else near.before if near.passage is None else near.passage
             passage = None if number is None else text.some[number]
         if passage is None or passage.kind is PassageKind.guide:
-            lost.append(
+            unplaced.append(
                 Unplaced(remark.text, msg("The comment is on nothing that is in the letter."), remark.by)
             )
         elif len(remark.text) > MAX_COMMENT:
             why = msg("A comment has at most %(most)s characters.", most=MAX_COMMENT)
-            lost.append(Unplaced(remark.text, why, remark.by))
+            unplaced.append(Unplaced(remark.text, why, remark.by))
         elif remark.text:
-            found.append(Comment(passage.language, passage.place, words, remark.text, remark.by))
-    return found, lost
+            comments.append(Comment(passage.language, passage.place, words, remark.text, remark.by))
+    return comments, unplaced
 
 
 def _quoted(atoms: Sequence[TrackedChar]) -> str:
-    """The longest piece of the commented words that stands in the revision without marks between."""
+    """Return the longest part of the commented text that is contiguous in the revision's source."""
     pieces = [""]
     last: int | None = None
     for atom in atoms:
@@ -149,17 +149,17 @@ def _quoted(atoms: Sequence[TrackedChar]) -> str:
     return max(pieces, key=len).strip()
 
 
-def _loose(some: Sequence[Loose]) -> Iterator[Unplaced]:
-    for one in some:
-        if one.text.strip():
-            yield Unplaced(one.text.strip(), msg("It stands in a text box."), one.by)
-        elif not one.text:
-            yield Unplaced("", msg("A letter has no pictures."), one.by)
+def _loose(items: Sequence[Loose]) -> Iterator[Unplaced]:
+    for item in items:
+        if item.text.strip():
+            yield Unplaced(item.text.strip(), msg("It stands in a text box."), item.by)
+        elif not item.text:
+            yield Unplaced("", msg("A letter has no pictures."), item.by)
 
 
 def _elsewhere(parts: Sequence[Any]) -> Iterator[Unplaced]:
-    """What was put into headers and footers, which are written anew for every file."""
+    """Report insertions in headers and footers, which are regenerated on every export."""
     for part in parts:
-        for one in part.iter(f"{{{W}}}ins"):
-            if text := words_of(one).strip():
-                yield Unplaced(text, msg("It stands in the head or foot of the page."), by_of(one))
+        for insertion in part.iter(f"{{{W}}}ins"):
+            if text := words_of(insertion).strip():
+                yield Unplaced(text, msg("It stands in the head or foot of the page."), by_of(insertion))

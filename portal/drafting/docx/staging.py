@@ -1,4 +1,4 @@
-"""Word files that wait to be looked at and confirmed: each member's in a folder of its own, for a day."""
+"""Temporary storage for Word uploads that await confirmation: one folder per member, kept for a day."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ KEPT: Final = timedelta(days=1)
 
 
 class Waiting:
-    """A part of the *passing* files; nothing else refers to them."""
+    """The area of the temporary file store for Word uploads. Nothing else refers to these files."""
 
     def __init__(self, passing: FileStore) -> None:
         self._files = passing.below("word")
 
     def of(self, act: Actor) -> FileStore:
-        """Those that the acting member gave: who knows the digest of another's still cannot open it."""
+        """Return the store of the actor's member. Knowing a digest does not give access to another's file."""
         return self._files.below(act.member_id or "association")
 
     def is_past(self, act: Actor) -> bool:
-        """Whether `sweep` would remove something: a look."""
+        """Return True if `sweep` would delete anything. Read-only."""
         return self._files.has_older(act.at - KEPT)
 
     def sweep(self, act: Actor) -> None:
-        """Remove the files that nobody confirmed or threw away in time."""
+        """Delete uploads that were not confirmed or discarded in time."""
         self._files.forget_older(act.at - KEPT)

@@ -1,4 +1,4 @@
-"""What a letter's Word file and its reader agree on: the passages, their order and their bookmarks. Pure."""
+"""The file structure shared by the Word writer and reader: passages, their order and their bookmarks."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ CONTENT_TYPES: Final = "http://schemas.openxmlformats.org/package/2006/content-t
 CUSTOM: Final = "http://schemas.openxmlformats.org/officeDocument/2006/custom-properties"
 VALUES: Final = "http://schemas.openxmlformats.org/officeDocument/2006/docPropsVTypes"
 DIGEST_NAME: Final = "Rensho digest"
-"""The document property with the digest of the revision that the file was written from."""
+"""The custom document property that holds the digest of the exported revision."""
 
 
 class PassageKind(StrEnum):
-    """What a paragraph of the file is; ``guide`` is the line that says how to return it."""
+    """The role of a paragraph in the file. ``guide`` is the instruction for returning the file."""
 
     guide = "guide"
     subject = "subject"
@@ -35,10 +35,10 @@ class PassageKind(StrEnum):
 
 @dataclass(frozen=True)
 class Char:
-    """One character of a passage as it is read, or a footnote (``note``, then ``text`` is the mark's).
+    """A displayed character of a passage, or a footnote (then ``note`` is set and ``text`` is its mark).
 
-    ``start`` and ``end`` are the characters of the source that it takes; None for what is not in the
-    source: a demand's deadline.
+    ``start`` and ``end`` give its range in the source. They are None for a demand's deadline, which is not
+    part of the source.
     """
 
     text: str
@@ -50,7 +50,7 @@ class Char:
 
 @dataclass(frozen=True)
 class Passage:
-    """A paragraph of the file: in which language and where in the letter, its source, what is read."""
+    """A paragraph of the file: its language, location in the letter, source and displayed characters."""
 
     language: str
     place: Place
@@ -60,15 +60,15 @@ class Passage:
 
     @property
     def text(self) -> str:
-        return "".join(one.text for one in self.chars)
+        return "".join(char.text for char in self.chars)
 
 
 NOTE_MARK: Final = "\ufffc"
-"""What stands for a footnote in a passage's text."""
+"""The placeholder for a footnote in a passage's text."""
 
 
 def guide(language: str, revision: int) -> str:
-    """How the file comes back: the first line of each language."""
+    """Return the instruction for returning the file, which starts each language's part."""
     return msg(
         "Change the text here as you are used to, with changes tracked, and comment where you like. Then"
         " open revision %(n)s in the portal and choose “Upload your edited Word file”.",
@@ -77,8 +77,10 @@ def guide(language: str, revision: int) -> str:
 
 
 def passages(document: Document, revision: int) -> tuple[Passage, ...]:
-    """Every paragraph of the file in its order, one language after the other."""
-    return tuple(one for language in document.languages for one in _of_language(document, language, revision))
+    """Return all paragraphs of the file in order, one language after another."""
+    return tuple(
+        passage for language in document.languages for passage in _of_language(document, language, revision)
+    )
 
 
 def _of_language(document: Document, language: str, revision: int) -> Iterator[Passage]:
@@ -91,48 +93,48 @@ def _of_language(document: Document, language: str, revision: int) -> Iterator[P
         yield plain((section.id, ""), PassageKind.heading, section.heading)
         for block in section.blocks:
             chars = chars_of(block.text) + tuple(
-                Char(one, None, None) for one in deadline_words(block, language)
+                Char(char, None, None) for char in deadline_words(block, language)
             )
             yield Passage(language, (section.id, block.id), PassageKind(block.kind.value), block.text, chars)
 
 
 def deadline_words(block: Block, language: str) -> str:
-    """A demand's deadline as it stands behind its text, as in the editing format."""
+    """Return the suffix that shows a demand's deadline, as in the editing format."""
     if block.kind is BlockKind.paragraph or block.deadline is None:
         return ""
     return f" [{'期限' if language == 'ja' else 'by'} {block.deadline.isoformat()}]"
 
 
 def _plain(text: str) -> tuple[Char, ...]:
-    return tuple(Char(one, n, n + 1) for n, one in enumerate(text))
+    return tuple(Char(char, n, n + 1) for n, char in enumerate(text))
 
 
 def chars_of(source: str) -> tuple[Char, ...]:
-    """A paragraph's source as it is read, each character with the piece of the source that it takes."""
-    found: list[Char] = []
+    """Return a paragraph's displayed characters, each with its range in *source*."""
+    chars: list[Char] = []
     at = 0
     for span in spans(source):
         if span.kind is SpanKind.words:
-            some, at = _taken(source, span.text, at)
-            found += some
+            span_chars, at = _taken(source, span.text, at)
+            chars += span_chars
             continue
-        some, end = _taken(source, span.text, at + (2 if span.kind is SpanKind.note else 1))
+        span_chars, end = _taken(source, span.text, at + (2 if span.kind is SpanKind.note else 1))
         if span.kind is SpanKind.note:
-            found.append(Char(NOTE_MARK, at, end + 1, note=some))
+            chars.append(Char(NOTE_MARK, at, end + 1, note=span_chars))
         else:
-            found += [Char(one.text, one.start, one.end, emphasis=True) for one in some]
+            chars += [Char(char.text, char.start, char.end, emphasis=True) for char in span_chars]
         at = end + 1
-    return tuple(found)
+    return tuple(chars)
 
 
 def _taken(source: str, text: str, at: int) -> tuple[tuple[Char, ...], int]:
-    """The characters of *text*, which stand in *source* from *at* on, some escaped; and the end."""
-    found = []
-    for one in text:
-        end = at + 1 if source[at] == one and not _is_escape(source, at) else at + 2
-        found.append(Char(one, at, end))
+    """Locate the possibly escaped characters of *text* in *source* from *at*. Return them and the end."""
+    chars = []
+    for char in text:
+        end = at + 1 if source[at] == char and not _is_escape(source, at) else at + 2
+        chars.append(Char(char, at, end))
         at = end
-    return tuple(found), at
+    return tuple(chars), at
 
 
 def _is_escape(source: str, at: int) -> bool:
@@ -140,16 +142,17 @@ def _is_escape(source: str, at: int) -> bool:
 
 
 def bookmarks(some: tuple[Passage, ...]) -> Mapping[tuple[str, Place], str]:
-    """A name for each passage that says language, section and block (``ja_demands_d1``).
+    """Return a bookmark name for each passage, made of its language, section and block (``ja_demands_d1``).
 
-    Word takes letters, digits and underscores, 40 at most: a longer name is cut and numbered.
+    Word allows at most 40 letters, digits and underscores. Longer or duplicate names are truncated and
+    numbered.
     """
     names: dict[tuple[str, Place], str] = {}
-    for number, one in enumerate(some):
-        name = re.sub(r"[^A-Za-z0-9]", "_", "_".join(filter(None, (one.language, *one.place))))
-        if one.kind is PassageKind.subject:
+    for number, passage in enumerate(some):
+        name = re.sub(r"[^A-Za-z0-9]", "_", "_".join(filter(None, (passage.language, *passage.place))))
+        if passage.kind is PassageKind.subject:
             name += "_subject"
         if len(name) > 40 or name in names.values():
             name = f"{name[:35]}_{number}"
-        names[one.language, one.place] = name
+        names[passage.language, passage.place] = name
     return names

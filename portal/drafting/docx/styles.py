@@ -1,4 +1,4 @@
-"""The styles of a letter's Word file: those that Word knows by name, so that a house's own template fits."""
+"""Styles for exported Word files. They use Word's built-in names, so a firm's own template applies."""
 
 from typing import Final
 

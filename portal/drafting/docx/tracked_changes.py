@@ -1,7 +1,7 @@
-"""What somebody did to one passage in Word, as changes of its source. Pure.
+"""Convert the edits made to one passage in Word into changes to its source.
 
-Every change says which characters of the source it is about, so that each can be accepted for itself, and all
-together give what the file shows.
+Each change specifies a range of the source, so it can be accepted separately. Applying all of them gives the
+text in the file.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ _SUBJECT: Final = ("", "")
 
 
 class Marks(StrEnum):
-    """What of the little markup a piece of source can hold."""
+    """The markup allowed in a piece of source."""
 
     none = "none"
     all = "all"
     inside = "inside"
-    """Of a footnote: every sign of the markup stands for itself."""
+    """Inside a footnote, where all markup characters are literal."""
 
 
 NOBODY: Final = ChangeAuthor("", None, tracked=False)
@@ -37,7 +37,7 @@ NOBODY: Final = ChangeAuthor("", None, tracked=False)
 
 @dataclass(frozen=True)
 class Step:
-    """One character of a passage: kept, taken out or put in. ``char`` is the passage's own, if it is."""
+    """One unchanged, deleted or inserted character. ``char`` is the passage's original character, if any."""
 
     state: ChangeState
     text: str
@@ -48,172 +48,182 @@ class Step:
 
 
 def step_of(atom: TrackedChar) -> Step:
-    """A character of the file as a step."""
+    """Convert a character of the file to an edit."""
     emphasis = atom.emphasis if atom.char is None else atom.char.emphasis
     return Step(atom.state, atom.text, atom.by, atom.char, emphasis, atom.note)
 
 
 def steps_between(chars: Sequence[Char], atoms: Sequence[TrackedChar], by: ChangeAuthor) -> list[Step]:
-    """The steps from a text to another by comparing them; *by* is who did it where the file does not say."""
-    found, after = [], iter(atoms)
-    for state, place in differences("".join(one.text for one in chars), "".join(one.text for one in atoms)):
+    """Diff *chars* against *atoms*. *by* is the author of the edits that the file does not attribute."""
+    edits, after = [], iter(atoms)
+    for state, place in differences(
+        "".join(item.text for item in chars), "".join(item.text for item in atoms)
+    ):
         if state is ChangeState.added:
             atom = next(after)
-            found.append(Step(state, atom.text, atom.by or by, None, atom.emphasis, atom.note))
+            edits.append(Step(state, atom.text, atom.by or by, None, atom.emphasis, atom.note))
         else:
             note = next(after).note if state is ChangeState.same else None
             char = chars[place]
-            found.append(Step(state, char.text, by, char, char.emphasis, note))
-    return found
+            edits.append(Step(state, char.text, by, char, char.emphasis, note))
+    return edits
 
 
-# --- the source that a text has -------------------------------------------------------------------
+# --- Building source text ---
 
 
 def source_of(steps: Sequence[Step], kind: PassageKind) -> str:
-    """The source of all that is left after *steps*: words, emphasis and footnotes, without blanks around."""
-    left = [one for one in steps if one.state is not ChangeState.gone]
+    """Return the stripped source of the text that remains after *steps*, with emphasis and footnotes."""
+    left = [item for item in steps if item.state is not ChangeState.gone]
     if kind in {PassageKind.subject, PassageKind.heading}:
-        return "".join(one.text for one in left if one.note is None).strip()
+        return "".join(item.text for item in left if item.note is None).strip()
     pieces: list[Span] = []
-    for (is_note, emphasis), some in groupby(left, lambda one: (one.note is not None, one.emphasis)):
+    for (is_note, emphasis), group in groupby(left, lambda item: (item.note is not None, item.emphasis)):
         if is_note:
-            pieces += [Span(SpanKind.note, text) for one in some if (text := note_text(one))]
+            pieces += [Span(SpanKind.note, text) for item in group if (text := note_text(item))]
             continue
-        text = "".join(one.text for one in some)
+        text = "".join(item.text for item in group)
         inner = text.strip()
-        if not emphasis or not inner or "*" in {inner[0], inner[-1]}:  # `check_marks` takes that for **
+        if not emphasis or not inner or "*" in {inner[0], inner[-1]}:  # `check_marks` would see **.
             pieces.append(Span(SpanKind.words, text))
             continue
         before, after = text[: text.index(inner)], text[text.index(inner) + len(inner) :]
         pieces += [Span(SpanKind.words, before), Span(SpanKind.emphasis, inner), Span(SpanKind.words, after)]
-    return markup.written(tuple(one for one in pieces if one.text)).strip()
+    return markup.written(tuple(item for item in pieces if item.text)).strip()
 
 
 def note_text(step: Step) -> str:
-    """What a footnote says once all changes are accepted."""
+    """Return a footnote's text with all changes accepted."""
     return "".join(
-        one.text for one in step.note or () if one.state is not ChangeState.gone and not one.note
+        char.text for char in step.note or () if char.state is not ChangeState.gone and not char.note
     ).strip()
 
 
 def _left(steps: Sequence[Step]) -> list[str]:
-    """What is read after *steps*, character by character, a footnote by its text."""
-    left = [one for one in steps if one.state is not ChangeState.gone]
-    return [one.text if one.note is None else f"^{note_text(one)}" for one in left]
+    """Return the characters that remain after *steps*, with each footnote represented by its text."""
+    left = [step for step in steps if step.state is not ChangeState.gone]
+    return [step.text if step.note is None else f"^{note_text(step)}" for step in left]
 
 
 def _read(source: str, *, marked: bool) -> list[str]:
-    """The same of a source."""
+    """Return the characters of *source*, in the same form as `_list_remaining_chars`."""
     if not marked:
         return list(source)
     return [
-        one.text if one.note is None else "^" + "".join(inner.text for inner in one.note)
-        for one in chars_of(source)
+        char.text if char.note is None else "^" + "".join(inner.text for inner in char.note)
+        for char in chars_of(source)
     ]
 
 
-# --- changes --------------------------------------------------------------------------------------
+# --- Changes ---
 
 
 def rewordings(passage: Passage, steps: Sequence[Step]) -> list[tuple[Change, ChangeAuthor]]:
-    """The changes that *steps* make of the passage, one for what a person replaced at one place."""
+    """Convert *steps* to changes of the passage, one for each contiguous edit by the same author."""
     steps = _trimmed(steps)
     marked = passage.kind in {PassageKind.paragraph, PassageKind.demand}
-    found = list(_changes(passage, steps, Marks.all if marked else Marks.none))
-    if not found:
+    changes = list(_changes(passage, steps, Marks.all if marked else Marks.none))
+    if not changes:
         return []
     try:
-        after = changed(passage.source, *(one for one, _ in found))
-        each = [changed(passage.source, one) for one, _ in found]
+        after = changed(passage.source, *(item for item, _ in changes))
+        separately = [changed(passage.source, item) for item, _ in changes]
     except Clash:
-        after, each = "", []
-    sound = all(one.strip() and (not marked or not markup.check_marks(one)) for one in (after, *each))
+        after, separately = "", []
+    sound = all(
+        text.strip() and (not marked or not markup.check_marks(text)) for text in (after, *separately)
+    )
     if sound and _read(after, marked=marked) == _left(steps):
-        return found
-    # Marks of emphasis stood in the way of taking the changes one by one, or nothing was left after one.
+        return changes
+    # Fall back to a single change: separate ones would break emphasis markup or empty the passage.
     change = reworded(passage.place, passage.source, source_of(steps, passage.kind))
-    people = list(dict.fromkeys(by for _, by in found))
-    by = replace(people[-1], author=", ".join(dict.fromkeys(one.author for one in people if one.author)))
+    people = list(dict.fromkeys(by for _, by in changes))
+    by = replace(
+        people[-1], author=", ".join(dict.fromkeys(person.author for person in people if person.author))
+    )
     return [(change, by)]
 
 
 def changed(source: str, *changes: Change) -> str:
-    """*source* after *changes* that are all about it. Raises `Clash`."""
-    return applied(ParsedText(source, ()), [replace(one, place=_SUBJECT) for one in changes]).subject
+    """Apply *changes* to *source*, ignoring their locations. Raises `EditConflict`."""
+    return applied(ParsedText(source, ()), [replace(change, place=_SUBJECT) for change in changes]).subject
 
 
 def _trimmed(steps: Sequence[Step]) -> list[Step]:
-    """No text of a letter begins or ends with a blank: it goes with what stood beside it."""
+    """Remove leading and trailing whitespace, attributing its deletion to the adjacent edit."""
     result = list(steps)
     for order in (range(len(result)), range(len(result) - 1, -1, -1)):
         by: ChangeAuthor | None = None
         for place in order:
-            one = result[place]
-            if one.state is not ChangeState.gone:
-                if not one.text.isspace():
+            step = result[place]
+            if step.state is not ChangeState.gone:
+                if not step.text.isspace():
                     break
-                if one.state is ChangeState.added:
-                    result[place] = replace(one, text="", state=ChangeState.gone)
+                if step.state is ChangeState.added:
+                    result[place] = replace(step, text="", state=ChangeState.gone)
                 else:
                     result[place] = replace(
-                        one, state=ChangeState.gone, by=by or _next_by(result, place, order.step)
+                        step, state=ChangeState.gone, by=by or _next_by(result, place, order.step)
                     )
-            by = one.by or by
-    return [one for one in result if one.text]
+            by = step.by or by
+    return [step for step in result if step.text]
 
 
 def _next_by(steps: Sequence[Step], place: int, way: int) -> ChangeAuthor:
-    """Who changed what comes after a blank that is at the edge now."""
+    """Return the author of the nearest edit from index *place* in the direction *way*."""
     rest = steps[place:] if way > 0 else steps[place::-1]
-    return next((one.by for one in rest if one.by is not None and one.state is not ChangeState.same), NOBODY)
+    return next(
+        (step.by for step in rest if step.by is not None and step.state is not ChangeState.same), NOBODY
+    )
 
 
 def _changes(passage: Passage, steps: Sequence[Step], marks: Marks) -> Iterator[tuple[Change, ChangeAuthor]]:
     before: Char | None = None
-    own = [one.char for one in steps if one.char is not None]
+    originals = [step.char for step in steps if step.char is not None]
     at = 0
-    for by, some in groupby(steps, lambda one: None if one.state is ChangeState.same else _who(one.by)):
-        group = list(some)
-        count = sum(one.char is not None for one in group)
+    for by, grouped in groupby(steps, lambda step: None if step.state is ChangeState.same else _who(step.by)):
+        group = list(grouped)
+        count = sum(step.char is not None for step in group)
         if by is None:
-            for one in group:
-                if one.char is not None and one.char.note is not None:
-                    yield from _note_changes(passage, one)
+            for step in group:
+                if step.char is not None and step.char.note is not None:
+                    yield from _note_changes(passage, step)
         else:
-            after = own[at + count] if at + count < len(own) else None
+            after = originals[at + count] if at + count < len(originals) else None
             change = _change(passage, group, before, after, marks)
-            latest = max((one.by for one in group if one.by), key=lambda one: str(one.at), default=NOBODY)
+            latest = max(
+                (step.by for step in group if step.by), key=lambda step: str(step.at), default=NOBODY
+            )
             yield change, latest
         at += count
-        before = own[at - 1] if at else None
+        before = originals[at - 1] if at else None
 
 
 def _who(by: ChangeAuthor | None) -> tuple[str, bool]:
-    """Changes next to each other are one if the same person made them."""
+    """Return the key that groups adjacent edits by the same author into one change."""
     return (by.author, by.tracked) if by else ("", False)
 
 
 def _note_changes(passage: Passage, step: Step) -> Iterator[tuple[Change, ChangeAuthor]]:
-    """What was changed inside a footnote that stayed."""
+    """Yield the changes within a footnote whose reference mark was kept."""
     assert step.char is not None
     assert step.char.note is not None
     chars, atoms = step.char.note, step.note or ()
-    before = [one for one in atoms if one.state is not ChangeState.added]
-    if "".join(one.text for one in before).strip() == "".join(one.text for one in chars):
-        own = iter(chars)
+    before = [item for item in atoms if item.state is not ChangeState.added]
+    if "".join(item.text for item in before).strip() == "".join(item.text for item in chars):
+        originals = iter(chars)
         steps = [
-            step_of(one) if one.state is ChangeState.added else replace(step_of(one), char=char)
-            for one in atoms
-            if (char := None if one.state is ChangeState.added else next(own, None))
-            or one.state is ChangeState.added
+            step_of(item) if item.state is ChangeState.added else replace(step_of(item), char=char)
+            for item in atoms
+            if (char := None if item.state is ChangeState.added else next(originals, None))
+            or item.state is ChangeState.added
         ]
     else:
-        steps = steps_between(chars, [one for one in atoms if one.state is not ChangeState.gone], NOBODY)
+        steps = steps_between(chars, [item for item in atoms if item.state is not ChangeState.gone], NOBODY)
     if note_text(step):
         yield from _changes(passage, _trimmed(steps), Marks.inside)
     else:
-        by = next((one.by for one in atoms if one.by), NOBODY)
+        by = next((item.by for item in atoms if item.by), NOBODY)
         start, end = step.char.start, step.char.end
         assert start is not None
         assert end is not None
@@ -223,28 +233,28 @@ def _note_changes(passage: Passage, step: Step) -> Iterator[tuple[Change, Change
 def _change(
     passage: Passage, group: Sequence[Step], before: Char | None, after: Char | None, marks: Marks
 ) -> Change:
-    """One replacement; *before* and *after* are the passage's characters around it."""
-    gone = [one.char for one in group if one.char is not None]
-    added = [one for one in group if one.state is ChangeState.added]
+    """Build one replacement. *before* and *after* are the passage's characters on either side of it."""
+    gone = [step.char for step in group if step.char is not None]
+    added = [step for step in group if step.state is ChangeState.added]
     if marks is not Marks.all:
         start = gone[0].start if gone else before.end if before else after.start if after else 0
         end = gone[-1].end if gone else start
-        text = "".join(one.text for one in added if one.note is None)
+        text = "".join(step.text for step in added if step.note is None)
         text = source_between(added, inside=True) if marks is Marks.inside else text
         return Change(ChangeKind.reword, passage.place, start or 0, end or 0, text)
     start, end, closes, opens, inside = _range(
-        gone, before, after, emphasis=any(one.emphasis for one in added)
+        gone, before, after, emphasis=any(step.emphasis for step in added)
     )
     text = source_between(added, inside=inside)
     return Change(ChangeKind.reword, passage.place, start, end, "*" * closes + text + "*" * opens)
 
 
 def source_between(added: Sequence[Step], *, inside: bool) -> str:
-    """The source of words that are put in, *inside* of an emphasis or a footnote."""
+    """Return the source for inserted text. *inside* means within an emphasis or footnote."""
     if inside:
-        return markup.written((Span(SpanKind.emphasis, "".join(one.text for one in added)),))[1:-1]
-    text = "".join(one.text for one in added)
-    if not text.strip() or all(one.note is None and not one.emphasis for one in added):
+        return markup.written((Span(SpanKind.emphasis, "".join(step.text for step in added)),))[1:-1]
+    text = "".join(step.text for step in added)
+    if not text.strip() or all(step.note is None and not step.emphasis for step in added):
         return markup.escaped(text)
     lead, tail = text[: len(text) - len(text.lstrip())], text[len(text.rstrip()) :]
     return lead + source_of(added, PassageKind.paragraph) + tail
@@ -253,10 +263,11 @@ def source_between(added: Sequence[Step], *, inside: bool) -> str:
 def _range(
     gone: Sequence[Char], before: Char | None, after: Char | None, *, emphasis: bool
 ) -> tuple[int, int, bool, bool, bool]:
-    """The characters of the source that are replaced, with the marks of an emphasis that is gone as a whole.
+    """Return (start, end, closes, opens, inside) for a replacement of the characters *gone*.
 
-    Then whether an emphasis that began before has to be closed, one that goes on after to be opened, and
-    whether the new words stand inside of one.
+    The source range includes the markers of an emphasis that is deleted entirely. The flags say whether to
+    close an emphasis that started earlier, whether to reopen one that continues, and whether the new text is
+    inside one.
     """
     if not gone:
         start, inside = _gap(before, after, emphasis=emphasis)
@@ -264,7 +275,7 @@ def _range(
     first, last = gone[0], gone[-1]
     begins = first.emphasis and not _together(before, first)
     ends = last.emphasis and not _together(last, after)
-    whole = all(_together(one, other) for one, other in pairwise(gone))
+    whole = all(_together(char, other) for char, other in pairwise(gone))
     start, end = first.start or 0, last.end or 0
     if first.emphasis and whole:
         return (
@@ -274,15 +285,19 @@ def _range(
     return start - begins, end + ends, closes, opens, False
 
 
-def _together(one: Char | None, other: Char | None) -> bool:
-    """Whether two neighbours stand in the same emphasis."""
+def _together(char: Char | None, other: Char | None) -> bool:
+    """Return True if two adjacent characters are in the same emphasis span."""
     return (
-        one is not None and other is not None and one.emphasis and other.emphasis and one.end == other.start
+        char is not None
+        and other is not None
+        and char.emphasis
+        and other.emphasis
+        and char.end == other.start
     )
 
 
 def _gap(before: Char | None, after: Char | None, *, emphasis: bool) -> tuple[int, bool]:
-    """Where words go in between two characters, and whether that is inside of an emphasis."""
+    """Return the source offset for an insertion between two characters, and whether it is in an emphasis."""
     if before is not None and before.end is not None:
         if before.emphasis and (emphasis or _together(before, after)):
             return before.end, True

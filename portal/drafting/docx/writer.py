@@ -1,7 +1,7 @@
-"""A revision as a Word file that lawyers edit and give back. Pure; the same revision gives the same bytes.
+"""Export a revision as a Word file for lawyers to edit and return. Output is deterministic.
 
-Written part by part (ECMA-376), because what the file is for has no place in the libraries that write
-.docx: bookmarks around each passage, footnotes, tracked changes switched on.
+The parts (ECMA-376) are written directly, because .docx libraries do not support what the round trip needs:
+bookmarks around each passage, footnotes, and change tracking switched on.
 """
 
 from __future__ import annotations
@@ -43,18 +43,18 @@ _DC: Final = "http://purl.org/dc/elements/1.1/"
 _TERMS: Final = "http://purl.org/dc/terms/"
 _XSI: Final = "http://www.w3.org/2001/XMLSchema-instance"
 _PROPERTIES: Final = "{D5CDD505-2E9C-101B-9397-08002B2CF9AE}"
-"""The format id that every custom property has, by the standard."""
+"""The format id that the standard requires for every custom property."""
 _WORDS: Final = {"en": "en-GB", "ja": "ja-JP"}
-"""Word spells and breaks by a language with its country."""
+"""Word needs a language tag with a region for spell checking and line breaking."""
 
 _w: Final = ElementMaker(namespace=W, nsmap={"w": W, "r": R})
 
 
 @dataclass(frozen=True)
 class About:
-    """What the file says of itself besides the text: the letter's number, its revision's, when published.
+    """The file's metadata: letter number, revision number and publication time.
 
-    Both numbers are 0 for a draft that is no revision, and does not come back to the portal.
+    Both numbers are 0 for a draft that is not a revision and will not be imported again.
     """
 
     letter: int
@@ -63,16 +63,16 @@ class About:
 
 
 def write(document: Document, about: About) -> bytes:
-    """The revision as .docx: all its languages, one after the other, each with its own header."""
-    some = passages(document, about.revision)
+    """Return the revision as a .docx file, with its languages in sequence, each with its own header."""
+    docx_passages = passages(document, about.revision)
     if not about.revision:
-        some = tuple(one for one in some if one.kind is not PassageKind.guide)
-    names = bookmarks(some)
+        docx_passages = tuple(passage for passage in docx_passages if passage.kind is not PassageKind.guide)
+    names = bookmarks(docx_passages)
     body = _Body(names)
     for number, language in enumerate(document.languages, 1):
-        for one in some:
-            if one.language == language:
-                body.add(one, number)
+        for passage in docx_passages:
+            if passage.language == language:
+                body.add(passage, number)
         body.end_part(number, last=number == len(document.languages))
     headers = {
         f"word/header{number}.xml": _header(document.subject[language], language, about.revision)
@@ -110,7 +110,7 @@ def write(document: Document, about: About) -> bytes:
 
 
 def _packed(parts: Mapping[str, Any]) -> bytes:
-    """The parts as a ZIP file without a time of its own."""
+    """Pack the parts into a ZIP archive with fixed timestamps."""
     file = io.BytesIO()
     with zipfile.ZipFile(file, "w") as archive:
         for name, part in parts.items():
@@ -126,11 +126,11 @@ def _packed(parts: Mapping[str, Any]) -> bytes:
     return file.getvalue()
 
 
-# --- the text -------------------------------------------------------------------------------------
+# --- Document body ---
 
 
 class _Body:
-    """The document's body and its footnotes, which are numbered as they come."""
+    """A builder for the document body and its footnotes, which are numbered in order of appearance."""
 
     def __init__(self, names: Mapping[tuple[str, Place], str]) -> None:
         self.root = _w.body()
@@ -139,7 +139,7 @@ class _Body:
         self._marks = count(1)
 
     def add(self, one: Passage, part: int) -> None:
-        """One paragraph within its bookmark; *part* is the place of its language, 1 for the first."""
+        """Append a bookmarked paragraph. *part* is the position of its language, starting at 1."""
         mark = str(next(self._marks))
         start = _set(_w.bookmarkStart(), id=mark, name=self._names[one.language, one.place])
         end = _set(_w.bookmarkEnd(), id=mark)
@@ -148,22 +148,22 @@ class _Body:
 
     def _runs(self, chars: Sequence[Char], language: str) -> Iterator[Any]:
         text, emphasis = "", False
-        for one in chars:
-            if text and (one.note is not None or one.emphasis != emphasis):
+        for char in chars:
+            if text and (char.note is not None or char.emphasis != emphasis):
                 yield run(text, language, emphasis=emphasis)
                 text = ""
-            emphasis = one.emphasis
-            if one.note is None:
-                text += one.text
+            emphasis = char.emphasis
+            if char.note is None:
+                text += char.text
             else:
-                yield self._note(one.note, language)
+                yield self._note(char.note, language)
         if text:
             yield run(text, language, emphasis=emphasis)
 
     def _note(self, chars: Sequence[Char], language: str) -> Any:
-        """A footnote's mark in the text; the footnote itself goes to the others."""
+        """Add a footnote and return the run with its reference mark."""
         number = str(len(self.notes) + 1)
-        words = run(" " + "".join(one.text for one in chars), language)
+        words = run(" " + "".join(char.text for char in chars), language)
         itself = _w.r(_w.rPr(_val("rStyle", "FootnoteReference")), _w.footnoteRef())
         paragraph = _w.p(_w.pPr(_val("pStyle", "FootnoteText")), itself, words)
         self.notes.append(_set(_w.footnote(paragraph), id=number))
@@ -171,7 +171,7 @@ class _Body:
         return _w.r(_w.rPr(_val("rStyle", "FootnoteReference")), mark)
 
     def end_part(self, number: int, *, last: bool) -> None:
-        """A language ends with its own header and page size; the next begins on a new page."""
+        """End a language's section, setting its header and page size. The next starts on a new page."""
         reference = _set(_w.headerReference(), type="default")
         reference.set(f"{{{R}}}id", f"rId{number}")
         section = _w.sectPr(
@@ -196,11 +196,11 @@ class _Body:
 
 
 def run(text: str, language: str, *, emphasis: bool = False) -> Any:
-    """A run of text in its language, with the fonts of its script."""
+    """Return a text run tagged with its language, using the fonts for its script."""
     japanese = language.partition("-")[0] == "ja"
     properties = _w.rPr()
     if emphasis:
-        # Japanese has no italics: what is slanted there reads as broken.
+        # Use bold in Japanese, which has no italics; slanted text looks broken.
         properties.append(_val("rStyle", "Strong" if japanese else "Emphasis"))
     if japanese:
         properties.append(_set(_w.rFonts(), hint="eastAsia"))
@@ -224,7 +224,7 @@ _STYLE_OF: Final = {
 
 
 def _properties(kind: PassageKind, part: int) -> Any:
-    """A paragraph's style, and its number where it has one: counted by Word for each language anew."""
+    """Return a paragraph's style and numbering properties. Numbering restarts for each language."""
     properties = _w.pPr(_val("pStyle", _STYLE_OF[kind]))
     if kind in {PassageKind.heading, PassageKind.demand}:
         number = 2 * part - (kind is PassageKind.heading)
@@ -242,19 +242,19 @@ def _set(element: Any, **attributes: str) -> Any:
     return element
 
 
-# --- the other parts ------------------------------------------------------------------------------
+# --- Other parts ---
 
 
 def _separators() -> Iterator[Any]:
-    """The line above footnotes; Word calls a file without it damaged."""
+    """Yield the footnote separators, without which Word reports the file as corrupt."""
     for number, kind in (("-1", "separator"), ("0", "continuationSeparator")):
         yield _set(_w.footnote(_w.p(_w.r(_w(kind)))), type=kind, id=number)
 
 
 def _header(subject: str, language: str, revision: int) -> Any:
-    """The subject and the revision on the left, the page's number on the right."""
-    what = msg("Revision %(n)s", n=revision) if revision else msg("Draft")
-    left = f"{what.render(language)} · {subject}"
+    """Build a header with the revision and subject on the left and the page number on the right."""
+    label = msg("Revision %(n)s", n=revision) if revision else msg("Draft")
+    left = f"{label.render(language)} · {subject}"
     pages: list[Any] = []
     for name, before in (("PAGE", ""), ("NUMPAGES", " / ")):
         if before:
@@ -265,7 +265,7 @@ def _header(subject: str, language: str, revision: int) -> Any:
 
 
 def _numbering(languages: Sequence[str]) -> Any:
-    """Two counts for each language: its sections (I., 第1) and its demands (1.)."""
+    """Define two numbering lists per language: sections (I., 第1) and demands (1.)."""
     definitions, numbers = [], []
     for part, language in enumerate(languages, 1):
         japanese = language.partition("-")[0] == "ja"
@@ -315,7 +315,7 @@ def _core(document: Document, about: About) -> Any:
 def _custom(document: Document, about: About) -> Any:
     make = ElementMaker(namespace=CUSTOM, nsmap={None: CUSTOM, "vt": VALUES})
     value = ElementMaker(namespace=VALUES)
-    told = {
+    properties = {
         "Rensho letter": str(about.letter),
         "Rensho revision": str(about.revision),
         DIGEST_NAME: document.digest,
@@ -323,13 +323,13 @@ def _custom(document: Document, about: About) -> Any:
     return make.Properties(
         *(
             make.property(value.lpwstr(text), fmtid=_PROPERTIES, pid=str(number), name=name)
-            for number, (name, text) in enumerate(told.items(), 2)
+            for number, (name, text) in enumerate(properties.items(), 2)
         )
     )
 
 
-def _relations(some: Sequence[tuple[str, str]]) -> Any:
-    """The relations of a part: ``rId1``, ``rId2`` … in the order given."""
+def _relations(targets: Sequence[tuple[str, str]]) -> Any:
+    """Build a relationships part, with ids ``rId1``, ``rId2`` … in the given order."""
     make = ElementMaker(namespace=RELATIONS, nsmap={None: RELATIONS})
     package = "http://schemas.openxmlformats.org/package/2006/relationships/metadata"
     return make.Relationships(
@@ -337,7 +337,7 @@ def _relations(some: Sequence[tuple[str, str]]) -> Any:
             make.Relationship(
                 Id=f"rId{number}", Type=f"{package if kind == 'core-properties' else R}/{kind}", Target=target
             )
-            for number, (kind, target) in enumerate(some, 1)
+            for number, (kind, target) in enumerate(targets, 1)
         )
     )
 
@@ -348,8 +348,8 @@ def _content_types(headers: Sequence[str]) -> Any:
     types = {
         "word/document.xml": f"{words}.document.main+xml",
         **{
-            f"word/{one}.xml": f"{words}.{one}+xml"
-            for one in ("styles", "numbering", "settings", "footnotes")
+            f"word/{part}.xml": f"{words}.{part}+xml"
+            for part in ("styles", "numbering", "settings", "footnotes")
         },
         **dict.fromkeys(headers, f"{words}.header+xml"),
         "docProps/custom.xml": f"{_OFFICE}.custom-properties+xml",

@@ -1,6 +1,6 @@
-"""A little Word: opens a .docx, edits it with changes tracked as Word writes them, and accepts them all.
+"""A minimal Word simulator that edits a .docx with tracked changes, and reads it with all accepted.
 
-Paragraphs and places in them are counted in the text as it stands on the screen, all changes accepted.
+Paragraphs and offsets refer to the text with all changes accepted.
 """
 
 import io
@@ -20,9 +20,9 @@ def q(name):
 
 
 def element(name, /, *inside, **attributes):
-    made = etree.Element(q(name), {q(key): value for key, value in attributes.items()})
-    made.extend(inside)
-    return made
+    node = etree.Element(q(name), {q(key): value for key, value in attributes.items()})
+    node.extend(inside)
+    return node
 
 
 def run(text, properties=None, name="t"):
@@ -33,7 +33,7 @@ def run(text, properties=None, name="t"):
 
 
 def repacked(data, changed):
-    """The file with some parts replaced or added; a part that is None is left out."""
+    """Return the file with the parts in *changed* replaced or added. A value of None removes the part."""
     file = io.BytesIO()
     with zipfile.ZipFile(io.BytesIO(data)) as old, zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as new:
         for name in old.namelist():
@@ -51,7 +51,7 @@ def part(data, name):
 
 
 class Word:
-    """An open file; each edit names who makes it, or nobody: then it is not tracked."""
+    """An open file. Each edit takes its author as *who*; None makes it untracked."""
 
     def __init__(self, data):
         self.data = data
@@ -60,11 +60,11 @@ class Word:
         self.remarks = []
         self._id = 1000
 
-    # --- what is on the screen ---
+    # --- Reading ---
 
     def live(self, paragraph):
-        """The text of one paragraph element, changes accepted."""
-        return "".join(self._length_text(one) for one in paragraph)
+        """Return the text of a paragraph element with all changes accepted."""
+        return "".join(self._length_text(child) for child in paragraph)
 
     @staticmethod
     def _length_text(one):
@@ -76,43 +76,43 @@ class Word:
     @staticmethod
     def _joined(paragraph):
         mark = paragraph.find(f"{q('pPr')}/{q('rPr')}")
-        return mark is not None and any(one.tag in {q("del"), q("moveFrom")} for one in mark)
+        return mark is not None and any(child.tag in {q("del"), q("moveFrom")} for child in mark)
 
     def texts(self):
-        """The letter's paragraphs with all changes accepted; empty ones are left out, and how it is returned."""
-        found, open_ = [], ""
+        """Return the paragraphs with all changes accepted, except empty ones and the return instructions."""
+        paragraphs, open_ = [], ""
         for paragraph in self.body.iter(q("p")):
             style = paragraph.find(f"{q('pPr')}/{q('pStyle')}")
             if style is not None and style.get(q("val")) == "Guide":
                 continue
             open_ += self.live(paragraph)
             if not self._joined(paragraph):
-                found.append(open_.strip())
+                paragraphs.append(open_.strip())
                 open_ = ""
-        return [one for one in (*found, open_.strip()) if one]
+        return [text for text in (*paragraphs, open_.strip()) if text]
 
     def find(self, text):
-        """The paragraph element with these words."""
-        return next(one for one in self.body.iter(q("p")) if text in self.live(one))
+        """Return the first paragraph element that contains *text*."""
+        return next(paragraph for paragraph in self.body.iter(q("p")) if text in self.live(paragraph))
 
-    # --- edits ---
+    # --- Editing ---
 
     def _by(self, name, who, *inside):
         self._id += 1
         return element(name, *inside, id=str(self._id), author=who, date=AT)
 
     def _cut(self, paragraph, at):
-        """Where in *paragraph* the child stands that begins at character *at*; runs are split for it."""
+        """Return the index of the child that starts at character *at*, splitting a run if necessary."""
         seen = 0
-        for place, one in enumerate(paragraph):
-            text = self._length_text(one)
+        for place, child in enumerate(paragraph):
+            text = self._length_text(child)
             if not text:
                 continue
             if at <= seen:
                 return place
             if at < seen + len(text):
-                tail = deepcopy(one)
-                (head_text,) = one.iter(q("t"))
+                tail = deepcopy(child)
+                (head_text,) = child.iter(q("t"))
                 (tail_text,) = tail.iter(q("t"))
                 head_text.text, tail_text.text = text[: at - seen], text[at - seen :]
                 paragraph.insert(place + 1, tail)
@@ -128,7 +128,7 @@ class Word:
         paragraph.insert(place, new if who is None else self._by("ins", who, new))
 
     def emphasise(self, where, at, text):
-        """Write in bold."""
+        """Type *text* in bold."""
         self.type(where, at, text, bold=True)
 
     def delete(self, where, start, end, who="Aoi Minato"):
@@ -136,20 +136,20 @@ class Word:
         self._cut(paragraph, end)
         first = self._cut(paragraph, start)
         left = end - start
-        for one in list(paragraph)[first:]:
-            text = self._length_text(one)
+        for child in list(paragraph)[first:]:
+            text = self._length_text(child)
             if left <= 0:
                 break
-            if not text and one.find(q("footnoteReference")) is None:
+            if not text and child.find(q("footnoteReference")) is None:
                 continue
             left -= len(text)
-            if who is None or (one.tag != q("r") and one.get(q("author")) == who):
-                paragraph.remove(one)
-            elif one.tag == q("r"):
-                paragraph.replace(one, self._by("del", who, self._dead(one)))
-            else:  # put in by somebody else: the deletion stands inside of the insertion
-                (inner,) = one.iter(q("r"))
-                one.replace(inner, self._by("del", who, self._dead(inner)))
+            if who is None or (child.tag != q("r") and child.get(q("author")) == who):
+                paragraph.remove(child)
+            elif child.tag == q("r"):
+                paragraph.replace(child, self._by("del", who, self._dead(child)))
+            else:  # Inserted by another author: nest the deletion inside the insertion.
+                (inner,) = child.iter(q("r"))
+                child.replace(inner, self._by("del", who, self._dead(inner)))
 
     @staticmethod
     def _dead(one):
@@ -178,41 +178,41 @@ class Word:
         mark.append(self._by(name, who))
 
     def enter(self, where, at, who="Aoi Minato"):
-        """Press Enter; gives the new, first paragraph."""
+        """Split the paragraph, as pressing Enter does. Return the new element, which is the first half."""
         paragraph = self.find(where) if isinstance(where, str) else where
         place = self._cut(paragraph, at)
         properties = paragraph.find(q("pPr"))
         new = element("p")
         if properties is not None:
             new.append(deepcopy(properties))
-            for one in (*new[0].findall(q("sectPr")), *new[0].findall(q("rPr"))):
-                new[0].remove(one)
-        for one in list(paragraph)[:place]:
-            if one is not properties:
-                new.append(one)
+            for child in (*new[0].findall(q("sectPr")), *new[0].findall(q("rPr"))):
+                new[0].remove(child)
+        for child in list(paragraph)[:place]:
+            if child is not properties:
+                new.append(child)
         paragraph.addprevious(new)
         if who is not None:
             self._mark(new, "ins", who)
         return new
 
     def join(self, where, who="Aoi Minato"):
-        """Take out the end of a paragraph, so that the next goes on in it."""
+        """Delete the paragraph mark, joining the next paragraph to this one."""
         paragraph = self.find(where) if isinstance(where, str) else where
         if who is not None:
             self._mark(paragraph, "del", who)
             return
-        following = next(one for one in paragraph.itersiblings() if one.tag == q("p"))
-        for one in list(following):
-            if one.tag != q("pPr"):
-                paragraph.append(one)
+        following = next(node for node in paragraph.itersiblings() if node.tag == q("p"))
+        for node in list(following):
+            if node.tag != q("pPr"):
+                paragraph.append(node)
         self.body.remove(following)
 
     def add(self, behind, text, who="Aoi Minato"):
-        """Press Enter at the end of a paragraph and write another."""
+        """Press Enter at the end of a paragraph and type a new one."""
         paragraph = self.find(behind) if isinstance(behind, str) else behind
         self.enter(paragraph, len(self.live(paragraph)), who)
         properties = paragraph.find(q("pPr"))
-        if properties.find(q("pStyle")).get(q("val")) == "Heading1":  # whose following style is another
+        if properties.find(q("pStyle")).get(q("val")) == "Heading1":  # A heading is followed by body text.
             properties.find(q("pStyle")).set(q("val"), "BodyText")
             properties.remove(properties.find(q("numPr")))
         self.type(paragraph, 0, text, who)
@@ -226,19 +226,19 @@ class Word:
         self._mark(paragraph, "del", who)
 
     def move(self, where, behind, who="Aoi Minato"):
-        """Drag a paragraph: Word marks where it was and where it is."""
+        """Move a paragraph, marking its old and new positions as Word does."""
         paragraph, target = self.find(where), self.find(behind)
         copy = deepcopy(paragraph)
         if who is None:
             target.addnext(paragraph)
             return
-        for one in copy.findall(q("bookmarkStart")) + copy.findall(q("bookmarkEnd")):
-            copy.remove(one)
-        for one in copy.findall(q("r")):
-            copy.replace(one, self._by("moveTo", who, deepcopy(one)))
+        for child in copy.findall(q("bookmarkStart")) + copy.findall(q("bookmarkEnd")):
+            copy.remove(child)
+        for child in copy.findall(q("r")):
+            copy.replace(child, self._by("moveTo", who, deepcopy(child)))
         self._mark(copy, "moveTo", who)
-        for one in paragraph.findall(q("r")):
-            paragraph.replace(one, self._by("moveFrom", who, deepcopy(one)))
+        for child in paragraph.findall(q("r")):
+            paragraph.replace(child, self._by("moveFrom", who, deepcopy(child)))
         self._mark(paragraph, "moveFrom", who)
         self._id += 2
         for around, name in ((paragraph, "moveFrom"), (copy, "moveTo")):
@@ -249,7 +249,7 @@ class Word:
         target.addnext(copy)
 
     def remark(self, about, text, who="Ren Aoki"):
-        """Comment on these words."""
+        """Add a comment on the text *about*."""
         paragraph = self.find(about)
         at = self.live(paragraph).index(about)
         number = str(len(self.remarks))

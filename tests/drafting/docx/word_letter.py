@@ -1,4 +1,4 @@
-"""A short letter in two languages for files that go to Word and come back."""
+"""A short bilingual letter and helpers for Word round-trip tests."""
 
 from dataclasses import replace
 from datetime import UTC, date, datetime
@@ -15,10 +15,10 @@ ABOUT = About(letter=1, revision=3, published_at=datetime(2026, 11, 21, 9, tzinf
 
 def section(name, heading, *texts):
     blocks = [
-        Block(f"p{n}", BlockKind.paragraph, one)
-        if isinstance(one, str)
-        else Block(f"d{one[0]}", BlockKind.demand, one[1], *(one[0], *one[2:]))
-        for n, one in enumerate(texts, 1)
+        Block(f"p{n}", BlockKind.paragraph, item)
+        if isinstance(item, str)
+        else Block(f"d{item[0]}", BlockKind.demand, item[1], *(item[0], *item[2:]))
+        for n, item in enumerate(texts, 1)
     ]
     return Section(name, heading, tuple(blocks))
 
@@ -79,28 +79,28 @@ def back(data, document=LETTER):
 
 
 def after(reading, language, document=LETTER):
-    """The text once every change of the language is accepted."""
-    changes = [one.change for one in reading.changes if one.language == language]
+    """Return the text in *language* with all imported changes applied."""
+    changes = [imported.change for imported in reading.changes if imported.language == language]
     return applied(ParsedText(document.subject[language], document.sections[language]), changes)
 
 
 def read_aloud(text, language):
-    """Subject, headings and paragraphs as they stand in a Word file, without footnotes."""
-    found = [text.subject]
-    for one in text.sections:
-        found.append(one.heading)
-        for block in one.blocks:
+    """Return the subject, headings and paragraphs as they appear in a Word file, without footnotes."""
+    lines = [text.subject]
+    for text_section in text.sections:
+        lines.append(text_section.heading)
+        for block in text_section.blocks:
             due = (
                 ""
                 if block.deadline is None
                 else f" [{'期限' if language == 'ja' else 'by'} {block.deadline}]"
             )
-            found.append(markup.plain(block.text) + due)
-    return found
+            lines.append(markup.plain(block.text) + due)
+    return lines
 
 
 def all_aloud(reading, document=LETTER):
-    """All languages one after the other; a language that is missing in the file is left out."""
+    """Return the displayed lines of all languages after the import, except those missing from the file."""
     return [
         line
         for language in document.languages

@@ -1,8 +1,12 @@
-"""Makes the files beside it with LibreOffice: the test letter, edited as people do it there.
+"""Generate the .docx fixtures in this folder by editing the test letter in LibreOffice.
 
-python -c "from tests.drafting.docx.word_letter import exported; open('/tmp/letter.docx', 'wb').write(exported())"
-soffice --headless --accept="pipe,name=letter;urp" &
-python3 tests/drafting/docx/word/make.py /tmp/letter.docx    # the Python that LibreOffice's own uno belongs to
+Each edit function's name is the name of its fixture. Run the last command with a Python that has
+LibreOffice's ``uno`` module::
+
+    python -c "from tests.drafting.docx.word_letter import export_letter
+    open('/tmp/letter.docx', 'wb').write(export_letter())"
+    soffice --headless --accept="pipe,name=letter;urp" &
+    python3 tests/drafting/docx/word/make.py /tmp/letter.docx
 """
 
 import sys
@@ -16,9 +20,9 @@ HERE = Path(__file__).resolve().parent
 
 
 def option(name, value):
-    made = PropertyValue()
-    made.Name, made.Value = name, value
-    return made
+    prop = PropertyValue()
+    prop.Name, prop.Value = name, value
+    return prop
 
 
 class Writer:
