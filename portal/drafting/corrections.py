@@ -1,6 +1,6 @@
-"""An editorial correction of a revision, for the vote that is held on it: the text, and the next revision.
+"""Prepare and publish an editorial correction to a revision that is being voted on.
 
-Who may correct what, and what is a correction at all, is the rule of the room above (`portal.signoffs`).
+`portal.signoffs` decides who may make a correction and which changes count as editorial.
 """
 
 from __future__ import annotations
@@ -21,23 +21,23 @@ from portal.drafting.text.document import Document, check
 
 
 def editable(session: Session, revision_id: str) -> dict[str, str]:
-    """The revision's text by language, as it is edited (no access check)."""
+    """Return the revision in the editing format, keyed by language. No access check."""
     document = service.revision_of(session, revision_id).document
     return {language: plain_text.write(document, language) for language in document.languages}
 
 
 def corrected(session: Session, revision_id: str, texts: Mapping[str, str]) -> Document:
-    """The revision with these *texts* in place of its own; a passage that goes on keeps its id.
+    """Return the revision's document with *texts* substituted, preserving the ids of existing blocks.
 
-    Raises `ValidationError` with every problem that keeps the text from publication.
+    Raises `ValidationError` with every error that prevents publication.
     """
     old = service.revision_of(session, revision_id).document
     sources = {**editable(session, revision_id), **texts}
-    return _with_ids(old, {one: sources[one] for one in old.languages})
+    return _with_ids(old, {language: sources[language] for language in old.languages})
 
 
 def ask_counsel(session: Session, act: Actor, *, letter_id: str, document: Document) -> None:
-    """Counsel looks at words of the corrected text that could touch competition law, as at every other."""
+    """Screen the corrected text under competition law, and hold flagged passages for counsel."""
     letter = service.letter_of(session, letter_id)
     service.require_own_text(letter)
     campaign_id = letter.campaign_id
@@ -56,9 +56,10 @@ def ask_counsel(session: Session, act: Actor, *, letter_id: str, document: Docum
 def publish(
     session: Session, act: Actor, *, letter_id: str, document: Document, note: str
 ) -> service.RevisionView:
-    """The corrected text as the next revision; the working copy follows, unless somebody went on there.
+    """Publish the corrected text as an editorial revision.
 
-    Raises `Conflict` while words wait for counsel. Part of the use case that lets the correction join a vote.
+    The working copy is updated too, unless it has unpublished changes. Raises `Conflict` if counsel has not
+    cleared the text. Called by the operation that adds the correction to a round.
     """
     view = service.hold(session, letter_id)
     holds.require_clear(session, letter_id, document)
@@ -69,12 +70,12 @@ def publish(
 
 
 def _carry_over(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:
-    """Else the next revision would quietly bring the slip back."""
+    """Correct an unmodified working copy too; otherwise the next revision would restore the typo."""
     rows = session.scalars(sa.select(WorkingText).where(WorkingText.letter_id == letter_id)).all()
     try:
         if _with_ids(old, {row.language: row.text for row in rows}).digest != old.digest:
             return
-    except ValidationError:  # somebody is in the middle of another text
+    except ValidationError:  # The working copy has unfinished edits.
         return
     for row in rows:
         row.text, row.version = plain_text.write(new, row.language), row.version + 1

@@ -1,4 +1,4 @@
-"""The library as a table: its columns and filters, and the words for what clauses are."""
+"""Columns, filters, sorting and labels for the clause library table."""
 
 from __future__ import annotations
 
@@ -56,8 +56,14 @@ SPEC: Final = Spec(
     sort="purpose",
     choices=(
         Choice("under", msg("Law of"), tuple(JURISDICTION_WORDS.items())),
-        Choice("purpose", msg("Purpose"), tuple((one.value, word) for one, word in PURPOSE_WORDS.items())),
-        Choice("state", msg("State"), tuple((one.value, word) for one, (word, _) in STATE_WORDS.items())),
+        Choice(
+            "purpose",
+            msg("Purpose"),
+            tuple((purpose.value, label) for purpose, label in PURPOSE_WORDS.items()),
+        ),
+        Choice(
+            "state", msg("State"), tuple((state.value, label) for state, (label, _) in STATE_WORDS.items())
+        ),
     ),
     text=msg("Search texts and provisions"),
     size=100,
@@ -67,38 +73,38 @@ _STATES: Final = tuple(State)
 
 
 def newest(entry: Entry) -> Clause:
-    """The words that the library shows: those that wait for counsel, where some do."""
+    """Return the wording to display: the version awaiting counsel's release, if there is one."""
     return entry.waiting or entry.clause
 
 
 def beginning(text: str) -> str:
-    """The first sentence of a clause; the stop of an abbreviation, or within brackets, ends none."""
+    """Return the first sentence of a clause, ignoring full stops in abbreviations and brackets."""
     return re.split(r"(?<=。)(?!）)|(?<=[a-z]{2}\.|[a-z]\}\.) (?=[A-Z])", text, maxsplit=1)[0]
 
 
 def shown(wanted: TableQuery, entries: Sequence[Entry]) -> Slice[Entry]:
-    """The page of *entries* that is asked for; those alike are in the order of the letter."""
-    words = normalization.asked(wanted.text)
-    found = [
+    """Filter, sort and paginate *entries*. Ties are listed in the order of the letter."""
+    terms = normalization.asked(wanted.text)
+    matches = [
         entry
-        for entry in sorted(entries, key=lambda one: _place(newest(one)))
+        for entry in sorted(entries, key=lambda item: _place(newest(item)))
         if wanted.of("under") in {"", newest(entry).jurisdiction}
         and wanted.of("purpose") in {"", newest(entry).purpose.value}
         and wanted.of("state") in {"", newest(entry).state.value}
-        and (not words or normalization.contains(normalization.kept(_searched(newest(entry))), words))
+        and (not terms or normalization.contains(normalization.kept(_searched(newest(entry))), terms))
     ]
     keys: dict[str, Callable[[Entry], Any]] = {
-        "clause": lambda one: one.clause.id,
-        "purpose": lambda one: _PURPOSES.index(newest(one).purpose),
-        "law": lambda one: JURISDICTIONS.index(newest(one).jurisdiction),
-        "state": lambda one: _STATES.index(newest(one).state),
-        "checked": lambda one: newest(one).verified_on or newest(one).released_on,
+        "clause": lambda item: item.clause.id,
+        "purpose": lambda item: _PURPOSES.index(newest(item).purpose),
+        "law": lambda item: JURISDICTIONS.index(newest(item).jurisdiction),
+        "state": lambda item: _STATES.index(newest(item).state),
+        "checked": lambda item: newest(item).verified_on or newest(item).released_on,
     }
-    return arranged(SPEC, wanted, found, keys)
+    return arranged(SPEC, wanted, matches, keys)
 
 
 def _place(clause: Clause) -> tuple[int, int, int, str]:
-    """Where a clause stands in a letter, those of one law together."""
+    """Return a key that sorts clauses in the order of the letter, grouping each purpose by jurisdiction."""
     return (
         _PURPOSES.index(clause.purpose),
         JURISDICTIONS.index(clause.jurisdiction),
@@ -108,5 +114,5 @@ def _place(clause: Clause) -> tuple[int, int, int, str]:
 
 
 def _searched(clause: Clause) -> tuple[str, ...]:
-    said = (one for table in clause.notes.values() for one in table.values())
-    return (clause.id, clause.citation, clause.source, *said, *clause.text.values())
+    notes = (note for table in clause.notes.values() for note in table.values())
+    return (clause.id, clause.citation, clause.source, *notes, *clause.text.values())

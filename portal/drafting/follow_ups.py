@@ -1,4 +1,4 @@
-"""Letters that come of an issued one: a supplement with its very text, a follow-up with a prepared one."""
+"""Create letters derived from an issued one: supplements (same text) and follow-ups (prepared text)."""
 
 from __future__ import annotations
 
@@ -21,19 +21,24 @@ from portal.drafting.text.document import Document
 def supplement(
     session: Session, act: Actor, *, letter_id: str, text: Document, of: Supplemented
 ) -> LetterView:
-    """A letter whose only revision is *text*, as the letter *letter_id* went out with it: the same digest."""
+    """Create a supplement whose only revision is *text*, the text issued as letter *letter_id*.
+
+    The revision therefore has the same digest as the original.
+    """
     require_permission(act, Permission.letter_create)
-    first = service.letter_of(session, letter_id)
-    brief = replace(briefs.from_json(first.brief), coalition=briefs.Coalition())
-    made = service.add_letter(session, act, first.campaign_id, brief, text, origins={}, supplements=of)
+    original = service.letter_of(session, letter_id)
+    brief = replace(briefs.from_json(original.brief), coalition=briefs.Coalition())
+    new_letter = service.add_letter(
+        session, act, original.campaign_id, brief, text, origins={}, supplements=of
+    )
     note = msg("Supplement to %(reference)s", reference=of.reference)
     notes = " / ".join(note.render(language) for language in text.languages)
-    service.add_revision(session, act, made, text, note=notes, kind=RevisionKind.material)
-    return service.letter_of(session, made.id)
+    service.add_revision(session, act, new_letter, text, note=notes, kind=RevisionKind.material)
+    return service.letter_of(session, new_letter.id)
 
 
 def supplements_of(session: Session, campaign_id: str, reference: str) -> list[str]:
-    """The ids of the supplements to a letter that were not given up, oldest first (no access check)."""
+    """Return the ids of a letter's supplements, oldest first, except abandoned ones. No access check."""
     rows = session.execute(
         sa.select(Letter.id, Letter.supplements)
         .where(Letter.campaign_id == campaign_id, Letter.abandoned_at.is_(None))
@@ -43,9 +48,9 @@ def supplements_of(session: Session, campaign_id: str, reference: str) -> list[s
 
 
 def follow_up(session: Session, act: Actor, *, letter_id: str, text: Document) -> LetterView:
-    """A new letter with the brief of *letter_id*, and *text* as its working copy."""
+    """Create a letter with the brief of *letter_id* and with *text* as its working copy."""
     require_permission(act, Permission.letter_create)
-    first = service.letter_of(session, letter_id)
-    campaigns.lock_campaign(session, first.campaign_id)
-    brief = replace(briefs.from_json(first.brief), title=text.subject)
-    return service.add_letter(session, act, first.campaign_id, brief, text, origins={})
+    original = service.letter_of(session, letter_id)
+    campaigns.lock_campaign(session, original.campaign_id)
+    brief = replace(briefs.from_json(original.brief), title=text.subject)
+    return service.add_letter(session, act, original.campaign_id, brief, text, origins={})

@@ -1,4 +1,4 @@
-"""The letter's identity, its working copy, its revisions. Private to this room."""
+"""Database models for letters, revisions, discussions and clauses. Private to the drafting package."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from portal.drafting.visibility import Audience, SharedWhen, Sharing
 
 
 class RevisionKind(StrEnum):
-    """What a revision changes: something that carries meaning, or only spelling and setting."""
+    """Whether a revision changes the meaning, or only spelling and formatting."""
 
     material = "material"
     editorial = "editorial"
 
 
 class ThreadState(StrEnum):
-    """Whether something is still to be done about a thread."""
+    """Whether a comment thread is open or resolved."""
 
     open = "open"
     resolved = "resolved"
@@ -34,7 +34,7 @@ THREAD: Final = {
 
 
 class ProposalState(StrEnum):
-    """What became of a proposal: its words were taken, others instead, or none."""
+    """The status of a proposal. ``adapted`` means that it was accepted with different wording."""
 
     open = "open"
     accepted = "accepted"
@@ -50,14 +50,14 @@ PROPOSAL: Final = {
 
 
 class ReleaseKind(StrEnum):
-    """What counsel decided about the words of a clause."""
+    """Counsel's decision on the wording of a clause."""
 
     released = "released"
     withdrawn = "withdrawn"
 
 
 class Letter(Base):
-    """One letter of a campaign. Its state is derived (DESIGN §4) and stands nowhere."""
+    """A letter of a campaign. Its state is derived, not stored."""
 
     __tablename__ = "letter"
 
@@ -87,7 +87,7 @@ class Letter(Base):
 
 
 class BriefPart(Base):
-    """A step of the campaign's guided brief as it was left; empty once a letter is composed from it."""
+    """The saved answers to one step of the brief wizard. Cleared once a letter is composed from them."""
 
     __tablename__ = "brief_draft"
 
@@ -103,7 +103,7 @@ class BriefPart(Base):
 
 
 class WorkingText(Base):
-    """The working copy in one language, as staff edit it; overwritten by every save."""
+    """One language of a letter's working copy. Every save overwrites it."""
 
     __tablename__ = "letter_text"
 
@@ -121,7 +121,7 @@ class WorkingText(Base):
 
 
 class Editor(Base):
-    """Somebody has the working copy open: the last time its page was asked for, or asked by itself."""
+    """An editor's presence: when they last loaded or polled the working copy's page."""
 
     __tablename__ = "letter_editor"
 
@@ -132,7 +132,7 @@ class Editor(Base):
 
 
 class Revision(Base):
-    """A published text in all its languages: numbered, never changed."""
+    """A numbered, immutable, published version of a letter in all its languages."""
 
     __tablename__ = "revision"
 
@@ -155,7 +155,7 @@ class Revision(Base):
 
 
 class Reading(Base):
-    """A person said, for a member, that the revision was read (never a GET: mail scanners open links)."""
+    """A user's read confirmation for a member. Never created by a GET, as mail scanners open links."""
 
     __tablename__ = "revision_reading"
 
@@ -166,7 +166,7 @@ class Reading(Base):
 
 
 class Discussion(Base):
-    """How the participants of a campaign discuss its drafts; without a row only with the secretariat."""
+    """A campaign's discussion settings. Without a row, only the secretariat reads what members write."""
 
     __tablename__ = "discussion"
 
@@ -178,7 +178,7 @@ class Discussion(Base):
 
 
 class _Written:
-    """What a comment and a proposal have in common: whose, about which text, and who reads it."""
+    """Columns shared by comments and proposals: author, target passage and visibility."""
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))
@@ -206,7 +206,7 @@ class _Written:
 
 
 class Comment(_Written, Base):
-    """Something said about a passage. Its words are never changed; an author may withdraw them."""
+    """A comment on a passage. Its text is immutable, but the author may withdraw it."""
 
     __tablename__ = "letter_comment"
 
@@ -228,7 +228,7 @@ class Comment(_Written, Base):
 
 
 class Proposal(_Written, Base):
-    """Other wording for a passage of a revision, and what staff decided. The change never changes."""
+    """A proposed change to a passage of a revision, and the staff decision. The change is immutable."""
 
     __tablename__ = "letter_proposal"
 
@@ -250,14 +250,14 @@ class Proposal(_Written, Base):
 
 
 class WordingDecision(StrEnum):
-    """What counsel decided on words that could touch competition law."""
+    """Counsel's decision on text that was flagged under competition law."""
 
     cleared = "cleared"
     refused = "refused"
 
 
 class WordingHold(Base):
-    """Words that wait for counsel, or what counsel decided on them."""
+    """Flagged text that is held for counsel's review, and counsel's decision."""
 
     __tablename__ = "wording_hold"
 
@@ -286,7 +286,7 @@ class WordingHold(Base):
 
 
 class ClauseVersion(Base):
-    """A clause of the association's own as it was written once; a change is a new version."""
+    """An immutable version of one of the association's custom clauses."""
 
     __tablename__ = "clause_version"
 
@@ -303,7 +303,7 @@ class ClauseVersion(Base):
 
 
 class ClauseRelease(Base):
-    """Counsel's decision about exact words of a clause; the newest one of each text stands."""
+    """Counsel's decision on one exact wording of a clause. The latest decision for each digest applies."""
 
     __tablename__ = "clause_release"
 

@@ -1,4 +1,4 @@
-"""What letters are called, over all campaigns. Reads only."""
+"""Read-only query for letter titles across all campaigns."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from portal.drafting.models import Letter, Revision
 
 @dataclass(frozen=True)
 class LetterTitle:
-    """What a letter is called in a list over campaigns, by language; ``revision`` 0: none is published."""
+    """A letter's title by language, for cross-campaign lists. ``revision`` is 0 if none is published."""
 
     id: str
     campaign_id: str
@@ -29,9 +29,10 @@ class LetterTitle:
 
 
 def titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
-    """The letters of all campaigns that `letters_of` would give, newest first, in two statements.
+    """Return the letters that the actor may see in all campaigns, newest first, in at most two queries.
 
-    The texts of revisions stay in the database; there may be hundreds, each of many pages.
+    Access rules are those of `list_letters`. Revision texts are not loaded, because there may be hundreds,
+    each many pages long.
     """
     require_permission(act, Permission.letter_read)
     newest = (

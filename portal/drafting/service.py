@@ -1,4 +1,4 @@
-"""Use cases of the drafting room: a letter from a brief, its working copy, its revisions."""
+"""Create letters from briefs, edit their working copies, and publish and read revisions."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ from portal.drafting.text.document import Document, check, from_json
 from portal.members import service as members
 
 MAX_NOTE: Final = 2_000
-"""Characters of a revision's note."""
+"""Maximum length of a revision's note, in characters."""
 
 Text = Mapping[str, str]
 
 
 class StaleText(StaleDataError):
-    """Somebody saved the same language meanwhile; nothing is overwritten and both texts are at hand."""
+    """An edit conflict: another user saved the same language first. Both texts are attached."""
 
     def __init__(self, language: str, theirs: WorkingCopyText, yours: str) -> None:
         super().__init__(
@@ -50,7 +50,7 @@ class StaleText(StaleDataError):
 
 @dataclass(frozen=True)
 class RevisionSummary:
-    """A revision without its text; times in UTC."""
+    """A revision without its text. ``published_at`` is in UTC."""
 
     id: str
     letter_id: str
@@ -71,9 +71,9 @@ class RevisionView(RevisionSummary):
 
 @dataclass(frozen=True)
 class Supplemented:
-    """The issued letter that members join by a supplement: its reference, its date (ISO 8601), its vote.
+    """The issued letter that a supplement extends: its reference, date (ISO 8601) and round.
 
-    ``signed`` are the ids of the members that have signed it, there or in an earlier supplement.
+    ``signed`` lists the ids of members that signed it or an earlier supplement.
     """
 
     reference: str
@@ -84,9 +84,9 @@ class Supplemented:
 
 @dataclass(frozen=True)
 class LetterView:
-    """A letter: what it is composed from and what has been published, newest first.
+    """A letter with its brief and its revisions, newest first.
 
-    ``origins``: for each ``section/block`` of the first draft the id of its clause, "" for own words.
+    ``origins`` maps each ``section/block`` of the first draft to its clause id, or to "" for custom text.
     """
 
     id: str
@@ -107,14 +107,14 @@ class LetterView:
 
     @property
     def title(self) -> Text:
-        """What people call it: the latest subject, else the brief's title."""
+        """The subject of the latest revision, or the brief's title if there is none."""
         title: Text = self.revisions[0].subject if self.revisions else self.brief["title"]
         return title
 
 
 @dataclass(frozen=True)
 class WorkingCopyText:
-    """The working copy in one language; a save names the ``version`` it began from."""
+    """One language of the working copy. ``version`` is used for optimistic locking."""
 
     language: str
     text: str
@@ -123,15 +123,15 @@ class WorkingCopyText:
     saved_by_name: str
 
 
-# --- the letter -----------------------------------------------------------------------------------
+# --- Letters ---
 
 
 def create_letter(
     session: Session, act: Actor, *, campaign_id: str, brief: briefs.Brief | Mapping[str, Any]
 ) -> LetterView:
-    """A new letter of the campaign, its working copy composed from *brief* (a `Brief` or its JSON).
+    """Create a letter whose working copy is composed from *brief*, a `Brief` or its JSON.
 
-    Raises `ValidationError` for a bad brief or where the clause library cannot answer it.
+    Raises `ValidationError` if the brief is invalid or the clause library cannot satisfy it.
     """
     require_permission(act, Permission.letter_create)
     campaigns.get(session, act, campaign_id)
@@ -152,7 +152,7 @@ def add_letter(
     origins: Mapping[str, str],
     supplements: Supplemented | None = None,
 ) -> LetterView:
-    """The campaign's next letter, with *document* as its working copy (for this room; no access check)."""
+    """Add a letter with *document* as its working copy. Internal to drafting; no access check."""
     number = session.scalar(sa.select(sa.func.max(Letter.number)).where(Letter.campaign_id == campaign_id))
     letter = Letter(
         id=new_id(),
@@ -185,7 +185,10 @@ def add_letter(
 
 
 def letters_of(session: Session, act: Actor, *, campaign_id: str) -> tuple[LetterView, ...]:
-    """The campaign's letters, newest first; for a member those with a revision, once it has joined."""
+    """Return the campaign's letters, newest first.
+
+    A member sees only letters that have a revision, and only after joining the campaign.
+    """
     require_permission(act, Permission.letter_read)
     campaigns.get(session, act, campaign_id)
     if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
@@ -200,7 +203,10 @@ def _of_campaign(campaign_id: str) -> sa.Select[Letter]:
 
 
 def letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
-    """One letter; for a member that takes part, from its first revision on. Raises `NotFound`."""
+    """Return a letter, or raise `NotFound`.
+
+    A member sees it only after joining the campaign, and only if it has a revision.
+    """
     require_permission(act, Permission.letter_read)
     row = db.row(session, Letter, letter_id)
     if row is None:
@@ -213,10 +219,10 @@ def letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
 
 
 def abandon(session: Session, act: Actor, *, letter_id: str) -> None:
-    """Give the letter up. The rooms above refuse to open a round on it or to issue it from then on.
+    """Mark the letter as abandoned, so that it can no longer be put to a vote or issued.
 
-    Whether it is issued already is known above this room only: from a page the way in is
-    `portal.signoffs.service.abandon_letter`.
+    This package cannot tell whether the letter is already issued, so views must call
+    `portal.signoffs.service.abandon_letter` instead.
     """
     require_permission(act, Permission.letter_abandon)
     row = db.lock(session, Letter, letter_id)
@@ -226,13 +232,13 @@ def abandon(session: Session, act: Actor, *, letter_id: str) -> None:
 
 
 def hold(session: Session, letter_id: str) -> LetterView:
-    """The letter, locked until the transaction ends: no revision can be published meanwhile."""
+    """Lock and return the letter. No other transaction can publish a revision until this one ends."""
     return _view(session, db.lock(session, Letter, letter_id))
 
 
 @db.cached_query
 def letter_of(session: Session, letter_id: str) -> LetterView:
-    """The letter, for other rooms (no access check)."""
+    """Return a letter without an access check, for use by other packages. Raises `NotFound`."""
     row = db.row(session, Letter, letter_id)
     if row is None:
         raise NotFound
@@ -241,7 +247,7 @@ def letter_of(session: Session, letter_id: str) -> LetterView:
 
 @dataclass(frozen=True)
 class Published:
-    """A revision, and its campaign; *superseded*: there is a newer one, or the letter was given up."""
+    """A revision and its campaign. ``superseded``: a newer revision exists or the letter is abandoned."""
 
     revision: RevisionSummary
     campaign_id: str
@@ -249,18 +255,18 @@ class Published:
 
 
 def published(session: Session, letter_id: str, revision_id: str) -> Published:
-    """How a revision of the letter stands, for other rooms (no access check). Raises `NotFound`."""
+    """Return a revision's status without an access check, for use by other packages. Raises `NotFound`."""
     for newer, row in enumerate(_without_texts(session, letter_id)):
         if row.id == revision_id:
             return Published(_summary(letter_id, row), row.campaign_id, bool(newer or row.abandoned_at))
     raise NotFound
 
 
-# --- the working copy -----------------------------------------------------------------------------
+# --- Working copy ---
 
 
 def working_copy(session: Session, act: Actor, *, letter_id: str) -> dict[str, WorkingCopyText]:
-    """The working copy by language, in the letter's order."""
+    """Return the working copy, keyed by language in the letter's order."""
     require_permission(act, Permission.text_edit)
     return _working_copy(session, letter_of(session, letter_id))
 
@@ -268,22 +274,22 @@ def working_copy(session: Session, act: Actor, *, letter_id: str) -> dict[str, W
 def save_texts(
     session: Session, act: Actor, *, letter_id: str, texts: Mapping[str, str], versions: Mapping[str, int]
 ) -> dict[str, WorkingCopyText]:
-    """Save the languages whose text is another one now; *versions* are those the editor began from.
+    """Save the languages whose text has changed. *versions* are those that the editor loaded.
 
-    Raises `StaleText` where a language was saved by somebody else in between: then nothing is saved.
+    Raises `StaleTextError`, and saves nothing, if another user has saved one of those languages since.
     """
     require_permission(act, Permission.text_edit)
     row = db.lock(session, Letter, letter_id)
     view = _view(session, row)
     require_alive(view)
     require_own_text(view)
-    for language, theirs in _working_copy(session, view).items():
-        mine = _normal(texts.get(language, theirs.text))
-        if mine == theirs.text:
+    for language, current in _working_copy(session, view).items():
+        submitted = _normal(texts.get(language, current.text))
+        if submitted == current.text:
             continue
-        if versions.get(language) != theirs.version:
-            raise StaleText(language, theirs, mine)
-        if len(mine) > plain_text.MAX_SOURCE:
+        if versions.get(language) != current.version:
+            raise StaleText(language, current, submitted)
+        if len(submitted) > plain_text.MAX_SOURCE:
             raise ValidationError(
                 [
                     FieldError(
@@ -293,14 +299,14 @@ def save_texts(
                 ]
             )
         stored = session.get_one(WorkingText, (letter_id, language))
-        stored.text, stored.version = mine, theirs.version + 1
+        stored.text, stored.version = submitted, current.version + 1
         stored.saved_at, stored.saved_by, stored.saved_by_name = act.at, act.person_id, act.person_name
     session.flush()
     return _working_copy(session, view)
 
 
 def draft(session: Session, act: Actor, *, letter_id: str) -> Document:
-    """The working copy as a document. Raises `ValidationError` with every problem that keeps it from publication."""
+    """Parse the working copy. Raises `ValidationError` with every error that prevents publication."""
     require_permission(act, Permission.text_edit)
     view = letter_of(session, letter_id)
     return _document(session, view, _working_copy(session, view))
@@ -309,15 +315,15 @@ def draft(session: Session, act: Actor, *, letter_id: str) -> Document:
 def draft_changes(
     session: Session, act: Actor, *, letter_id: str
 ) -> dict[str, tuple[redline.Line, ...]] | None:
-    """The redline from the latest revision to the working copy, by language; None before the first one.
+    """Return the redline from the latest revision to the working copy, keyed by language.
 
-    Raises `ValidationError` where the working copy is no document yet.
+    Return None if there is no revision yet. Raises `ValidationError` if the working copy is invalid.
     """
     document = draft(session, act, letter_id=letter_id)
     latest = latest_revision(session, letter_id)
     if latest is None:
         return None
-    return {one: redline.compare(latest.document, document, one) for one in document.languages}
+    return {language: redline.compare(latest.document, document, language) for language in document.languages}
 
 
 def publish(
@@ -329,10 +335,10 @@ def publish(
     note: str,
     kind: RevisionKind = RevisionKind.material,
 ) -> RevisionView:
-    """Publish the working copy as the next revision; *versions* are those that were on the screen.
+    """Publish the working copy as the next revision. *versions* are those that the user reviewed.
 
-    Raises `StaleDataError` if the working copy moved meanwhile, `ValidationError` for a text that may not be published,
-    `Conflict` if nothing changed since the last revision.
+    Raises `StaleDataError` if the working copy has changed since, and `ValidationError` for an invalid text
+    or note. Raises `Conflict` if the text equals the latest revision or counsel has not cleared it.
     """
     require_permission(act, Permission.revision_publish)
     view = hold(session, letter_id)
@@ -361,7 +367,7 @@ def publish(
 def add_revision(
     session: Session, act: Actor, view: LetterView, document: Document, *, note: str, kind: RevisionKind
 ) -> RevisionView:
-    """The next revision of a letter that is held (for this room; who may, and what, is checked before)."""
+    """Add the next revision. Internal to drafting: the caller locks the letter and checks access and text."""
     require_own_text(view)
     row = Revision(
         id=new_id(),
@@ -382,16 +388,16 @@ def add_revision(
     return _revision(row)
 
 
-# --- revisions ------------------------------------------------------------------------------------
+# --- Revisions ---
 
 
 def published_by(session: Session, revision_id: str) -> str | None:
-    """Who published the revision: a person's id; None for the portal itself. Access is the caller's."""
+    """Return the publisher's person id, or None if the portal published it. No access check."""
     return session.scalar(sa.select(Revision.published_by).where(Revision.id == revision_id))
 
 
 def revision(session: Session, act: Actor, *, revision_id: str) -> RevisionView:
-    """One revision with its text. Raises `NotFound` also for a member that does not take part."""
+    """Return a revision with its text. Raises `NotFound`, also if the member has not joined the campaign."""
     require_permission(act, Permission.revision_read)
     view = revision_of(session, revision_id)
     _require_participant(session, act, letter_of(session, view.letter_id).campaign_id)
@@ -400,7 +406,7 @@ def revision(session: Session, act: Actor, *, revision_id: str) -> RevisionView:
 
 @db.cached_query
 def revision_of(session: Session, revision_id: str) -> RevisionView:
-    """One revision, for other rooms (no access check)."""
+    """Return a revision without an access check, for use by other packages. Raises `NotFound`."""
     row = db.row(session, Revision, revision_id)
     if row is None:
         raise NotFound
@@ -409,7 +415,7 @@ def revision_of(session: Session, revision_id: str) -> RevisionView:
 
 @db.cached_query
 def latest_revision(session: Session, letter_id: str) -> RevisionView | None:
-    """The newest revision of the letter, for other rooms (no access check)."""
+    """Return the letter's latest revision, or None. No access check."""
     row = session.scalars(
         sa.select(Revision).where(Revision.letter_id == letter_id).order_by(Revision.number.desc()).limit(1)
     ).first()
@@ -419,7 +425,7 @@ def latest_revision(session: Session, letter_id: str) -> RevisionView | None:
 def changes(
     session: Session, act: Actor, *, old_id: str, new_id: str
 ) -> tuple[RevisionView, RevisionView, dict[str, tuple[redline.Line, ...]]]:
-    """Two revisions of one letter and the redline between them, by language."""
+    """Return two revisions of the same letter and their redline, keyed by language."""
     old, new = (
         revision(session, act, revision_id=old_id),
         revision(session, act, revision_id=new_id),
@@ -427,11 +433,15 @@ def changes(
     if old.letter_id != new.letter_id:
         raise NotFound
     languages = dict.fromkeys((*new.document.languages, *old.document.languages))
-    return old, new, {one: redline.compare(old.document, new.document, one) for one in languages}
+    return (
+        old,
+        new,
+        {language: redline.compare(old.document, new.document, language) for language in languages},
+    )
 
 
 def confirm_read(session: Session, act: Actor, *, revision_id: str) -> None:
-    """The person says, for its member, that it has read the revision; saying it again changes nothing."""
+    """Record that the actor has read the revision on behalf of their member. Idempotent."""
     require_permission(act, Permission.reading_confirm)
     view = revision(session, act, revision_id=revision_id)
     if act.member_id is None or act.person_id is None:
@@ -447,17 +457,17 @@ def confirm_read(session: Session, act: Actor, *, revision_id: str) -> None:
 
 
 def readers(session: Session, revision_id: str) -> dict[str, datetime]:
-    """Which members have read the revision, with the first time somebody said so."""
+    """Map the id of each member that has read the revision to the time of its first confirmation."""
     rows = session.execute(
         sa.select(Reading.member_id, sa.func.min(Reading.at))
         .where(Reading.revision_id == revision_id)
         .group_by(Reading.member_id)
     )
-    return {member_id: at for member_id, at in rows}  # noqa: C416 - a result of rows is no mapping
+    return {member_id: at for member_id, at in rows}  # noqa: C416 - a SQLAlchemy result is not a mapping
 
 
 def has_read(session: Session, act: Actor, *, revision_id: str) -> datetime | None:
-    """When this person said for this member that it has read the revision."""
+    """Return when the actor confirmed reading the revision for their member, or None."""
     if act.member_id is None or act.person_id is None:
         return None
     row = db.row(session, Reading, revision_id, act.member_id, act.person_id)
@@ -465,7 +475,7 @@ def has_read(session: Session, act: Actor, *, revision_id: str) -> datetime | No
 
 
 def last_read(session: Session, act: Actor, *, letter_id: str) -> tuple[str, datetime] | None:
-    """The newest revision of the letter that this person said to have read for this member, and when."""
+    """Return the id of the latest revision that the actor confirmed reading for their member, and when."""
     if act.member_id is None or act.person_id is None:
         return None
     row = db.first(_last_read(session, letter_id, act.member_id, act.person_id))
@@ -485,23 +495,23 @@ def _last_read(letter_id: str, member_id: str, person_id: str) -> sa.Select[Read
     )
 
 
-# --- inside ---------------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def _require_participant(session: Session, act: Actor, campaign_id: str) -> None:
-    """A member sees the letters of the campaigns it has joined, and no others."""
+    """Raise `NotFound` unless the actor is staff or their member has joined the campaign."""
     if not (act.is_staff or campaigns.has_joined(session, campaign_id, act.member_id)):
         raise NotFound
 
 
 def require_alive(view: LetterView) -> None:
-    """Stop where the letter was given up."""
+    """Raise `Conflict` if the letter is abandoned."""
     if view.abandoned_at is not None:
         raise Conflict(msg("This letter was given up; nothing in it can be changed any more."))
 
 
 def require_own_text(view: LetterView) -> None:
-    """Stop where the letter is a supplement that has its text: who joins signs what the others signed."""
+    """Raise `Conflict` for a published supplement: later signatories must sign the original text."""
     if view.supplements and view.revisions:
         raise Conflict(
             msg(
@@ -512,7 +522,7 @@ def require_own_text(view: LetterView) -> None:
 
 
 def _normal(text: str) -> str:
-    """Line ends as they are stored: browsers send CR LF."""
+    """Convert line endings to LF; browsers send CR LF."""
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
@@ -534,9 +544,9 @@ def _working_copy(session: Session, view: LetterView) -> dict[str, WorkingCopyTe
 
 
 def _document(session: Session, view: LetterView, texts: Mapping[str, WorkingCopyText]) -> Document:
-    """The texts as the next revision would have them: a paragraph that goes on keeps its id.
+    """Build the document that the next revision would contain, preserving the ids of existing blocks.
 
-    So the same text has the same digest, however its paragraphs are counted in the editing format.
+    The same text therefore has the same digest, however the editing format numbers its paragraphs.
     """
     sources = {language: text.text for language, text in texts.items()}
     document = check(plain_text.document_of(view.languages, view.prevails, sources))
@@ -545,7 +555,7 @@ def _document(session: Session, view: LetterView, texts: Mapping[str, WorkingCop
 
 
 def _places(session: Session, view: LetterView) -> set[Place]:
-    """Every place that a revision of the letter has had: a comment may speak of it."""
+    """Return the block locations of all revisions. Comments may refer to them, so they are never reused."""
     stored = session.scalars(sa.select(Revision.document).where(Revision.letter_id == view.id))
     return {
         (section["id"], block["id"])
@@ -573,13 +583,13 @@ def _view(session: Session, row: Letter) -> LetterView:
 
 
 def _supplemented(session: Session, stored: Mapping[str, Any]) -> Supplemented:
-    """A company that signed under an entry that was merged since has signed all the same."""
+    """Load the supplement data. Members that were merged after signing still count as having signed."""
     return Supplemented(**{**stored, "signed": sorted(members.with_merged(session, stored["signed"]))})
 
 
 @db.cached_query
 def _summaries(session: Session, letter_id: str) -> tuple[RevisionSummary, ...]:
-    """The letter's revisions, newest first; their texts, of many pages, stay in the database."""
+    """Return the letter's revisions, newest first, without loading their long texts."""
     return tuple(_summary(letter_id, row) for row in _without_texts(session, letter_id))
 
 
@@ -622,5 +632,5 @@ def _revision(row: Revision) -> RevisionView:
 
 
 def languages_first(languages: Sequence[str], wanted: str) -> tuple[str, ...]:
-    """The letter's languages, the reader's own first."""
-    return tuple(sorted(languages, key=lambda one: one != wanted))
+    """Sort the letter's languages so that the reader's language, *wanted*, comes first."""
+    return tuple(sorted(languages, key=lambda language: language != wanted))

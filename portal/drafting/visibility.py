@@ -1,7 +1,8 @@
-"""Who reads what is written about a draft. Pure.
+"""Visibility rules for comments and proposals. No I/O.
 
-The participants are competitors: whatever a member writes is for the secretariat, unless it is written for
-the participants, the campaign allows that, staff let it through, and counsel has nothing against it.
+Participants are competitors, so by default only the secretariat reads what a member writes. Other members see
+it only if it is addressed to them, the campaign allows that, it passes moderation, and counsel does not
+object.
 """
 
 from __future__ import annotations
@@ -16,14 +17,14 @@ from portal.core.i18n.messages import msg
 
 
 class Audience(StrEnum):
-    """For whom something is written."""
+    """The audience that the author chose."""
 
     staff = "staff"
     participants = "participants"
 
 
 class SharedWhen(StrEnum):
-    """When a campaign's participants read what another of them wrote for them."""
+    """A campaign's setting for when participants can read each other's contributions."""
 
     nobody = "nobody"
     moderated = "moderated"
@@ -31,7 +32,7 @@ class SharedWhen(StrEnum):
 
 
 class Sharing(StrEnum):
-    """Whether participants read it: not asked for, waiting for staff, yes, kept to the secretariat."""
+    """The moderation state: staff only, awaiting moderation, shared, or withheld by staff (``kept``)."""
 
     staff = "staff"
     waiting = "waiting"
@@ -45,15 +46,15 @@ SHARING: Final = {
     Sharing.shared: frozenset({Sharing.kept}),
     Sharing.kept: frozenset({Sharing.shared}),
 }
-"""What was written for the secretariat is never shown to others, whatever staff do."""
+"""Allowed transitions. A contribution addressed to the secretariat can never be shared, even by staff."""
 
 
 @dataclass(frozen=True)
 class Written:
-    """What the rule must know of a comment or proposal.
+    """The fields of a comment or proposal that determine its visibility.
 
-    ``answers`` is the id of what it answers, ``member_id`` whose it is (None: the association's), ``held``
-    whether it waits for counsel.
+    ``answers`` is the parent's id and ``member_id`` the authoring member (None for the association). ``held``
+    means that the text was flagged and counsel has not cleared it.
     """
 
     id: str
@@ -64,7 +65,10 @@ class Written:
 
 
 def at_first(audience: Audience, when: SharedWhen, *, by_staff: bool) -> Sharing:
-    """How something new is shared. Raises `ValidationError` where members may not write to each other."""
+    """Return the sharing state of a new contribution.
+
+    Raises `ValidationError` if a member addresses the participants and the campaign does not allow that.
+    """
     if audience is Audience.staff:
         return Sharing.staff
     if by_staff or when is SharedWhen.at_once:
@@ -77,21 +81,21 @@ def at_first(audience: Audience, when: SharedWhen, *, by_staff: bool) -> Sharing
 
 
 def readable(written: Iterable[Written], reader: str, when: SharedWhen) -> frozenset[str]:
-    """The ids of what the member *reader* may read of *written*.
+    """Return the ids of the contributions that the member *reader* may read.
 
-    An answer is read by nobody who may not read what it answers; one's own is always read.
+    Members can always read their own. Any other reply is visible only if its parent is.
     """
-    known = {one.id: one for one in written}
+    by_id = {item.id: item for item in written}
 
-    def may(one: Written) -> bool:
-        while one.member_id != reader:
-            if one.sharing is not Sharing.shared or one.held:
+    def may(item: Written) -> bool:
+        while item.member_id != reader:
+            if item.sharing is not Sharing.shared or item.held:
                 return False
-            if when is SharedWhen.nobody and (one.member_id is not None or one.answers is None):
+            if when is SharedWhen.nobody and (item.member_id is not None or item.answers is None):
                 return False
-            if one.answers is None:
+            if item.answers is None:
                 return True
-            one = known[one.answers]
+            item = by_id[item.answers]
         return True
 
-    return frozenset(key for key, one in known.items() if may(one))
+    return frozenset(key for key, item in by_id.items() if may(item))
