@@ -1,1 +1,1 @@
-"""Is this file genuine."""
+"""Verification of letters: check whether a PDF file is one that the association issued."""

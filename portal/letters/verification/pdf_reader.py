@@ -1,8 +1,8 @@
-"""A sealed PDF taken apart: its revisions, its declared seal, its embedded files, its pages.
+"""Parse a sealed PDF: its revisions, certification signature, embedded files and pages.
 
-pyHanko is used to *read* the file, and for no verdict. What a stranger sends may break a parser in
-any way, so everything it raises becomes `Unreadable`; limits on memory and time are set by the
-process this runs in (`portal.letters.verification.sandbox`).
+pyHanko only reads the file and decides nothing. Untrusted input can break a parser in any way, so every
+exception becomes `UnreadablePdfError`. Memory and time limits are set by the enclosing process
+(`portal.letters.verification.sandbox`).
 """
 
 from __future__ import annotations
@@ -22,25 +22,25 @@ from portal.lib.pdf.images import GREY, PALETTE, RGB, Image, Photograph, Picture
 T = TypeVar("T")
 
 MAX_TREE: Final = 1_000
-"""How many nodes of a name tree are looked at."""
+"""Maximum number of nodes visited in a name tree."""
 MAX_DEPTH: Final = 20
-"""How deep the tree of pages may be; without a limit, a tree that bites its tail is an endless loop."""
-_dictionary: Any = generic.DictionaryObject  # typed as taking nothing
+"""Maximum depth of the page tree. Without a limit, a cyclic tree would cause an infinite loop."""
+_dictionary: Any = generic.DictionaryObject  # Its type hints declare no arguments.
 _MAY_CHANGE: Final = {"root": {"/AcroForm", "/Perms", "/Extensions", "/Version"}, "page": {"/Annots"}}
-"""What a seal adds to the document: the signature's field and its declaration."""
+"""Keys that sealing may change, to add the signature field and its DocMDP declaration."""
 _MAY_GROW: Final = {"/Annots", "/Fields", "/DSS", "/Extensions"}
 _STAMP_KEYS: Final = {"/FT", "/T", "/Type", "/Subtype", "/F", "/Rect", "/P", "/TU", "/V"}
-"""What an archival copy adds, and of what its time stamps' fields are made."""
+"""Keys that an archival copy may extend, and the keys allowed in its timestamp fields."""
 
 _STREAM: Final = re.compile(rb"stream\r?\n")
 _FOLLOWS: Final = re.compile(rb"/Length \d+|\d{10} (?=\d{5} n)|startxref\s+\d+|<[0-9a-f]{32}>")
-"""What is otherwise when streams are packed otherwise: lengths, places, and the file's identifier."""
+"""Values that depend on stream compression: lengths, offsets and the file identifier."""
 
-logging.getLogger("pyhanko").setLevel(logging.CRITICAL)  # a stranger's file must not fill our logs
+logging.getLogger("pyhanko").setLevel(logging.CRITICAL)  # Untrusted files must not flood the logs.
 
 
-class Unreadable(Exception):  # noqa: N818 - it reads as what happened
-    """The file is no PDF, or one too broken to be read."""
+class Unreadable(Exception):  # noqa: N818
+    """The file is not a PDF, or is too damaged to parse."""
 
 
 def _guarded(read: Callable[[], T]) -> T:
@@ -51,7 +51,7 @@ def _guarded(read: Callable[[], T]) -> T:
 
 
 class SealedPdf:
-    """A PDF opened for checking. Raises `Unreadable`, as all of its methods may."""
+    """A PDF opened for verification. The constructor and methods may raise `UnreadablePdfError`."""
 
     def __init__(self, data: bytes) -> None:
         self.data = data
@@ -61,20 +61,20 @@ class SealedPdf:
 
     @property
     def revisions(self) -> int:
-        """How many times the file was written to: 1, and 1 more for the seal."""
+        """The number of PDF revisions: one for the letter and one more for the seal."""
         return _guarded(lambda: int(self._reader.total_revisions))
 
     def seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
-        """Why the file does not declare that its one signature forbids every change; None if it does."""
+        """Return an error unless the file declares that its only signature forbids all changes (DocMDP)."""
         return _guarded(lambda: self._seal_problem(byte_range))
 
     def _seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
-        from pyhanko.sign.fields import MDPPerm  # a third of the start of a check; most files are not signed
+        from pyhanko.sign.fields import MDPPerm  # Slow to import, and most files are unsigned.
 
-        found = self._reader.embedded_signatures
-        if len(found) != 1 or tuple(int(number) for number in found[0].byte_range) != byte_range:
+        signatures = self._reader.embedded_signatures
+        if len(signatures) != 1 or tuple(int(number) for number in signatures[0].byte_range) != byte_range:
             return msg("The signature in the file’s form is not the one that was checked.")
-        seal = found[0]
+        seal = signatures[0]
         if seal.docmdp_level != MDPPerm.NO_CHANGES:
             return msg("The signature does not forbid changes to the document.")
         permissions = _at(self._reader.root, "/Perms", {})
@@ -85,7 +85,7 @@ class SealedPdf:
         return None
 
     def claimed_time(self) -> str | None:
-        """The time of signing in the signature's dictionary, as RFC 3339; None if it has none."""
+        """Return the signing time from the signature dictionary (RFC 3339), or None if there is none."""
 
         def read() -> str | None:
             moment = generic.parse_pdf_date(
@@ -99,7 +99,7 @@ class SealedPdf:
             return None
 
     def embedded_files(self) -> dict[str, bytes]:
-        """Name and content of every embedded file. Raises `Unreadable` if two have one name."""
+        """Return the embedded files by name. Raise `UnreadablePdfError` if a name is duplicated."""
         return _guarded(self._embedded_files)
 
     def _embedded_files(self) -> dict[str, bytes]:
@@ -113,10 +113,10 @@ class SealedPdf:
         return files
 
     def pictures(self, drawn: frozenset[str]) -> tuple[Image, ...]:
-        """Those with these digests (`portal.lib.pdf.images`) of what was in the file before it was sealed."""
+        """Return the images in the unsealed revision that have these digests (`portal.lib.pdf.images`)."""
         if not drawn:
             return ()
-        return _guarded(lambda: tuple(one for one in self._pictures() if one.digest in drawn))
+        return _guarded(lambda: tuple(image for image in self._pictures() if image.digest in drawn))
 
     def _pictures(self) -> Iterator[Image]:
         first = self._reader.get_historical_resolver(0)
@@ -125,13 +125,13 @@ class SealedPdf:
             if isinstance(value, generic.StreamObject) and _at(value, "/Subtype", None) == "/Image":
                 yield _image(value)
 
-    # --- the letter under the seal ----------------------------------------------------------------
+    # --- Comparison with the re-rendered letter ---
 
     def differs_from(self, rendered: bytes) -> LazyMessage | None:
-        """How the document differs from *rendered* plus a seal; None if it does not.
+        """Return how the document differs from *rendered* plus a seal, or None if it does not.
 
-        Usually *rendered* is simply what the file begins with. Where it is not, because another zlib
-        compressed it, every object is compared with its streams decoded.
+        The file usually starts with exactly *rendered*. If it does not, for example because another zlib
+        version compressed it, the objects are compared with their streams decoded.
         """
         return _guarded(lambda: self._differs_from(rendered))
 
@@ -140,26 +140,27 @@ class SealedPdf:
             return msg(
                 "The file was written to %(n)s times after it was made.", n=self._reader.total_revisions - 1
             )
-        own = PdfFileReader(io.BytesIO(rendered), strict=True)
+        expected = PdfFileReader(io.BytesIO(rendered), strict=True)
         first = self._reader.get_historical_resolver(0)
         tables = self._reader.xrefs
         letter = self.data[: min(_places(tables, revision=1))]
         if letter != rendered and not (
-            _same_objects(own, first) and _bones(rendered, own.xrefs, own) == _bones(letter, tables, first)
+            _same_objects(expected, first)
+            and _bones(rendered, expected.xrefs, expected) == _bones(letter, tables, first)
         ):
             return msg("The pages are not those that the embedded record gives.")
         return self._update_problem(first)
 
     def _update_problem(self, first: Any) -> LazyMessage | None:
-        """The seal's update may add objects, and to the catalogue and one page what announces them."""
+        """Check that the seal's update only adds objects and links them from the catalogue and one page."""
         reader = self._reader
-        known = reader.xrefs.explicit_refs_in_revision(0)
+        original_refs = reader.xrefs.explicit_refs_in_revision(0)
         page = first.root["/Pages"]
         for _ in range(MAX_DEPTH):
             page = page["/Kids"][0] if page["/Type"] == "/Pages" else page
         annotations = page.raw_get("/Annots") if "/Annots" in page else None
         new_here = reader.xrefs.explicit_refs_in_revision(1)
-        for ref in new_here & known:
+        for ref in new_here & original_refs:
             old, new = first.get_object(ref), reader.get_object(ref)
             if (ref.idnum, ref.generation) == (reader.root_ref.idnum, reader.root_ref.generation):
                 same = _rest(old, _MAY_CHANGE["root"]) == _rest(new, _MAY_CHANGE["root"])
@@ -176,16 +177,16 @@ class SealedPdf:
                 return msg("The sealed file changes parts of the letter itself.")
         if reader.xrefs.refs_freed_in_revision(1) or _entry(reader) != _entry(first):
             return msg("The sealed file changes parts of the letter itself.")
-        if any(isinstance(reader.get_object(ref), generic.StreamObject) for ref in new_here - known):
+        if any(isinstance(reader.get_object(ref), generic.StreamObject) for ref in new_here - original_refs):
             return msg("The seal brings along something that is no part of a seal.")
         return None
 
-    # --- behind the letter, in an archival copy ---------------------------------------------------
+    # --- Data appended in an archival copy ---
 
     def behind_problem(self, size: int) -> LazyMessage | None:
-        """Whether behind the first *size* bytes, a letter, there is more than what its seal is checked with.
+        """Return an error if anything but validation data follows the letter in the first *size* bytes.
 
-        That is validation data, which no page shows, and time stamps that show nothing (ETSI EN 319 142-1,
+        Only validation data, which no page shows, and invisible timestamps are allowed (ETSI EN 319 142-1,
         §5.4).
         """
         return _guarded(lambda: self._behind_problem(size))
@@ -193,11 +194,13 @@ class SealedPdf:
     def _behind_problem(self, size: int) -> LazyMessage | None:
         reader, tables = self._reader, self._reader.xrefs
         revisions = range(tables.total_revisions)
-        own = [number for number in revisions if tables.get_startxref_for_revision(number) < size]
-        letter = reader.get_historical_resolver(own[-1])
-        known = {ref for number in own for ref in tables.explicit_refs_in_revision(number)}
-        later = revisions[len(own) :]
-        touched = known & {ref for number in later for ref in tables.explicit_refs_in_revision(number)}
+        letter_revisions = [
+            number for number in revisions if tables.get_startxref_for_revision(number) < size
+        ]
+        letter = reader.get_historical_resolver(letter_revisions[-1])
+        letter_refs = {ref for number in letter_revisions for ref in tables.explicit_refs_in_revision(number)}
+        later = revisions[len(letter_revisions) :]
+        touched = letter_refs & {ref for number in later for ref in tables.explicit_refs_in_revision(number)}
         freed = any(tables.refs_freed_in_revision(number) for number in later)
         stamped = all(_only_stamped(letter.get_object(ref), reader.get_object(ref)) for ref in touched)
         if freed or not stamped or _entry(reader) != _entry(letter):
@@ -206,83 +209,83 @@ class SealedPdf:
 
 
 def _image(stream: Any) -> Image:
-    """The picture of a stream as `portal.lib.pdf.images` writes it; of another, one that nobody asks for."""
+    """Decode an image stream written by `portal.lib.pdf.images`. Other streams match no wanted digest."""
     width, height, data = int(stream["/Width"]), int(stream["/Height"]), bytes(stream.encoded_data)
     if stream["/Filter"] == "/DCTDecode":
         return Photograph(width, height, data)
     space, palette = stream["/ColorSpace"], b""
     if isinstance(space, generic.ArrayObject):
-        given = space[3]
-        palette = bytes(given if isinstance(given, generic.ByteStringObject) else given.original_bytes)
+        lookup = space[3]
+        palette = bytes(lookup if isinstance(lookup, generic.ByteStringObject) else lookup.original_bytes)
     colours = PALETTE if palette else {"/DeviceGray": GREY}.get(str(space), RGB)
     return Picture(width, height, int(stream["/BitsPerComponent"]), colours, palette, data)
 
 
 def _at(dictionary: Any, key: str, otherwise: Any) -> Any:
-    """The value under *key*, references followed (pyHanko's ``get`` does not)."""
+    """Return the value for *key*, resolving indirect references (pyHanko's ``get`` does not)."""
     if key not in dictionary:
         return otherwise
     return dictionary[key]
 
 
 def _entry(document: Any) -> list[bytes]:
-    """Where a reader enters a document: what its trailer names as catalogue and metadata."""
+    """Return the trailer's references to the catalogue and the metadata."""
     trailer = document.trailer_view
     return [_plain(trailer.raw_get(key)) for key in ("/Root", "/Info") if key in trailer]
 
 
 def _leaves(tree: Any) -> Iterator[Any]:
-    """The values of a name tree (ISO 32000-2 §7.9.6)."""
-    waiting, seen = [tree], 0
-    while waiting:
-        node, seen = waiting.pop(0), seen + 1
-        if seen > MAX_TREE:
+    """Yield the values of a name tree (ISO 32000-2 §7.9.6)."""
+    pending, visited = [tree], 0
+    while pending:
+        node, visited = pending.pop(0), visited + 1
+        if visited > MAX_TREE:
             raise ValueError("the tree of embedded files is too large")
         names, kids = _at(node, "/Names", []), _at(node, "/Kids", [])
-        yield from (names[place] for place in range(1, len(names), 2))
-        waiting += [kids[place] for place in range(len(kids))]
+        yield from (names[index] for index in range(1, len(names), 2))
+        pending += [kids[index] for index in range(len(kids))]
 
 
-def _same_objects(own: Any, theirs: Any) -> bool:
-    """Whether two documents have the same objects, streams compared decoded."""
-    ours = own.xrefs.explicit_refs_in_revision(0)
-    numbers = {(ref.idnum, ref.generation) for ref in ours}
-    if numbers != {(ref.idnum, ref.generation) for ref in theirs.explicit_refs_in_revision()}:
+def _same_objects(expected: Any, actual: Any) -> bool:
+    """Return True if two documents have the same objects, comparing streams after decoding."""
+    expected_refs = expected.xrefs.explicit_refs_in_revision(0)
+    numbers = {(ref.idnum, ref.generation) for ref in expected_refs}
+    if numbers != {(ref.idnum, ref.generation) for ref in actual.explicit_refs_in_revision()}:
         return False
-    if own.root_ref.idnum != theirs.root_ref.idnum:
+    if expected.root_ref.idnum != actual.root_ref.idnum:
         return False
     return all(
-        _plain(own.get_object(ref))
-        == _plain(theirs.get_object(generic.Reference(ref.idnum, ref.generation, theirs)))
-        for ref in ours
+        _plain(expected.get_object(ref))
+        == _plain(actual.get_object(generic.Reference(ref.idnum, ref.generation, actual)))
+        for ref in expected_refs
     )
 
 
 def _places(tables: Any, *, revision: int) -> dict[int, Any]:
-    """Where in the file the objects that a revision wrote begin, in order."""
+    """Return the objects written by a revision, keyed and sorted by file offset."""
     refs = tables.explicit_refs_in_revision(revision)
     return dict(sorted((int(tables.get_historical_ref(ref, revision)), ref) for ref in refs))
 
 
 def _bones(data: bytes, tables: Any, document: Any) -> bytes:
-    """A first revision without its packed streams, and without the lengths and places that follow from them.
+    """Return the first revision without its stream data and the lengths and offsets that depend on it.
 
-    What no table leads to is in it too: other words may wait there for a table that is added later (a "shadow
-    attack"), and no comparison of objects sees them.
+    Unreferenced bytes are included. They could hold content that a later cross-reference table activates (a
+    shadow attack), which comparing objects would miss.
     """
-    kept, at = [], 0
-    for place, ref in _places(tables, revision=0).items():
-        found = document.get_object(generic.Reference(ref.idnum, ref.generation, document))
-        if isinstance(found, generic.StreamObject):
-            begin = _STREAM.search(data, place)
+    chunks, position = [], 0
+    for offset, ref in _places(tables, revision=0).items():
+        value = document.get_object(generic.Reference(ref.idnum, ref.generation, document))
+        if isinstance(value, generic.StreamObject):
+            begin = _STREAM.search(data, offset)
             assert begin is not None
-            kept.append(data[at : begin.end()])
-            at = begin.end() + len(found.encoded_data)
-    return _FOLLOWS.sub(b"", b"".join((*kept, data[at:])))
+            chunks.append(data[position : begin.end()])
+            position = begin.end() + len(value.encoded_data)
+    return _FOLLOWS.sub(b"", b"".join((*chunks, data[position:])))
 
 
 def _plain(value: Any) -> bytes:
-    """An object in one spelling; a stream without its length and with its content decoded."""
+    """Serialize an object for comparison. A stream is decoded and its length is omitted."""
     if isinstance(value, generic.StreamObject):
         return _rest(value, {"/Length"}) + b"stream" + bytes(value.data)
     output = io.BytesIO()
@@ -291,13 +294,13 @@ def _plain(value: Any) -> bytes:
 
 
 def _rest(value: Any, without: set[str]) -> bytes:
-    """A dictionary in one spelling, without some of its keys."""
+    """Serialize a dictionary with sorted keys, omitting the keys in *without*."""
     left = {key: inner for key, inner in value.items() if str(key) not in without}
     return _plain(_dictionary(dict(sorted(left.items()))))
 
 
 def _only_stamped(old: Any, new: Any) -> bool:
-    """Whether an object of the letter is as it was, but for time stamps and the way to validation data."""
+    """Return True if an object is unchanged except for timestamps and references to validation data."""
     if isinstance(old, generic.ArrayObject):
         return isinstance(new, generic.ArrayObject) and _stamps_behind(old, new)
     if isinstance(old, generic.StreamObject) or not isinstance(old, generic.DictionaryObject):
@@ -308,13 +311,13 @@ def _only_stamped(old: Any, new: Any) -> bool:
 
 
 def _stamps_behind(old: Any, new: Any) -> bool:
-    """Whether an array is the old one, with nothing but fields of time stamps behind it."""
-    before = [_plain(one) for one in old] == [_plain(one) for one in list(new)[: len(old)]]
-    return before and all(_is_stamp(new[place]) for place in range(len(old), len(new)))
+    """Return True if *new* is the array *old* with only timestamp fields appended."""
+    before = [_plain(element) for element in old] == [_plain(element) for element in list(new)[: len(old)]]
+    return before and all(_is_stamp(new[index]) for index in range(len(old), len(new)))
 
 
 def _is_stamp(widget: Any) -> bool:
-    """Whether an annotation is the field of a time stamp, and nothing to be seen."""
+    """Return True if an annotation is an invisible timestamp field."""
     return (
         set(map(str, widget)) <= _STAMP_KEYS
         and widget["/FT"] == "/Sig"
@@ -324,7 +327,7 @@ def _is_stamp(widget: Any) -> bool:
 
 
 def _one_more(old: Any, new: Any) -> bool:
-    """Whether an array of annotations is the old one with just the signature's widget added."""
+    """Return True if *new* is the annotation array *old* with only the signature widget appended."""
     if len(new) != len(old) + 1 or _at(new[-1], "/FT", None) != "/Sig":
         return False
-    return [_plain(one) for one in old] == [_plain(one) for one in list(new)[:-1]]
+    return [_plain(annotation) for annotation in old] == [_plain(annotation) for annotation in list(new)[:-1]]

@@ -1,4 +1,4 @@
-"""Whether the register of letters says what the log says: for a database that was put back."""
+"""Check the register of letters against the log, for use after a database restore."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from portal.letters.verification.steps import ISSUED
 
 
 def problems(session: Session, act: Actor) -> Iterator[LazyMessage]:
-    """The editions whose file, schedule or record is not the one that was logged when it was issued."""
+    """Yield an error for each edition whose file, schedule or record differs from its log entry."""
     query = sa.select(Edition, Issue.reference).join(Issue, Issue.id == Edition.issue_id)
     for edition, reference in session.execute(query.execution_options(yield_per=20)).tuples():
         position = log.position_of(session, ISSUED, edition.issue_id)
         entry = None if position is None else log.open_entry(session, act, position=position)
-        told = json.loads(entry.data)["payload"]["editions"].get(edition.edition) if entry else None
-        found = {
+        logged = json.loads(entry.data)["payload"]["editions"].get(edition.edition) if entry else None
+        registered = {
             "file": edition.file_digest,
             "projection": digest_of(edition.projection),
             "schedule": edition.schedule_digest,
         }
-        if told != found:
+        if logged != registered:
             yield msg(
                 "The log knows another letter than %(reference)s, %(edition)s edition.",
                 reference=reference,
@@ -37,5 +37,5 @@ def problems(session: Session, act: Actor) -> Iterator[LazyMessage]:
 
 
 def count(session: Session) -> int:
-    """How many letters are sealed."""
+    """Return the number of sealed letters."""
     return session.scalar(sa.select(sa.func.count(sa.distinct(Edition.issue_id)))) or 0

@@ -1,7 +1,7 @@
-"""The process in which a stranger's file is parsed: little memory, little time, nothing to write.
+"""Sandboxed subprocess that parses an untrusted file with limited memory and time, and no writes.
 
-``python -m portal.letters.verification.sandbox``: a request as JSON on standard input, the answer as
-JSON on standard output (see `portal.letters.verification.verifier.verify_in_subprocess`).
+``python -m portal.letters.verification.sandbox`` reads a JSON request from standard input and writes a JSON
+response to standard output. See `portal.letters.verification.verifier.verify_in_subprocess`.
 """
 
 from __future__ import annotations
@@ -15,23 +15,23 @@ from portal.core.gc_pause import no_search_for_cycles
 
 
 def _limit(seconds: int, megabytes: int) -> None:
-    """Set the limits before anything of the file is touched; what a system does not know is left out."""
-    for what, most in (
+    """Set the resource limits before the file is read, skipping any that the system does not support."""
+    for kind, limit in (
         (resource.RLIMIT_CPU, seconds),
         (resource.RLIMIT_AS, megabytes * 1024 * 1024),
         (resource.RLIMIT_FSIZE, 0),
         (resource.RLIMIT_CORE, 0),
     ):
         try:
-            resource.setrlimit(what, (most, most))
-        except (ValueError, OSError):  # macOS refuses RLIMIT_AS
+            resource.setrlimit(kind, (limit, limit))
+        except (ValueError, OSError):  # macOS rejects RLIMIT_AS.
             continue
 
 
 def main() -> None:
-    """Answer one request."""
+    """Handle one request."""
     request = json.load(sys.stdin)
-    # The answer goes through a pipe, which RLIMIT_FSIZE does not touch.
+    # The response goes through a pipe, which RLIMIT_FSIZE does not limit.
     _limit(request["seconds"], request["megabytes"])
     with no_search_for_cycles():
         from portal.letters.verification.verifier import answer

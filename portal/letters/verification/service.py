@@ -1,4 +1,4 @@
-"""Checking a file with this installation's register, keys and proofs; and the installation's own health."""
+"""Verify files against this installation's register, keys and log proofs, and run health checks."""
 
 from __future__ import annotations
 
@@ -38,16 +38,16 @@ from portal.letters.verification.verifier import (
 
 EXPIRY_WARNING = timedelta(days=30)
 MAX_UPLOAD = 48 << 20
-"""Bytes that a stranger may send to be checked."""
+"""Maximum size of an anonymous upload, in bytes."""
 PATIENCE = 2.0
-"""Seconds that a check waits for the one before it."""
+"""Seconds that a verification waits for the previous one to finish."""
 UNKNOWN_SECONDS = 8
-"""Processor time for a file that the register does not know: it is no letter, and the steps only say why."""
+"""CPU time limit for an unregistered file. It cannot be genuine, so the steps only explain why."""
 _one_check = threading.BoundedSemaphore(1)
 
 
 class Busy(PortalError):
-    """Another file is being checked by this process; to be tried again."""
+    """Another file is being verified in this process. The client should retry."""
 
     status = 503
     code = "busy"
@@ -58,7 +58,7 @@ class Busy(PortalError):
 
 @dataclass(frozen=True)
 class Checked:
-    """A verdict and, where the register knows the file, what it knows."""
+    """A verdict and, if the file is registered, its register entry."""
 
     verdict: Verdict
     entry: RegisterEntry | None
@@ -69,11 +69,11 @@ class Checked:
 
     @property
     def withdrawn(self) -> Withdrawn:
-        """Who withdrew since the letter got its number, as far as the register was asked."""
+        """The members that withdrew after the letter was numbered; empty without a register entry."""
         return self.entry.withdrawn if self.entry else Withdrawn()
 
     def lines(self, language: str) -> Iterator[str]:
-        """The verdict for a terminal."""
+        """Yield the verdict as lines of terminal output."""
         marks = {"passed": "ok ", "failed": "NO ", "not_possible": " - "}
         yield self.verdict.sentence.render(language)
         if self.entry and (later := self.entry.successor):
@@ -86,16 +86,16 @@ class Checked:
             yield self.entry.copy.sentence.render(language)
         if self.withdrawn.total:
             yield self.withdrawn.sentence.render(language)
-            for one in self.withdrawn.named:
-                yield f"  {one.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(one.names.values()))}"
+            for withdrawal in self.withdrawn.named:
+                yield f"  {withdrawal.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(withdrawal.names.values()))}"
         if self.entry:
-            yield from (said.render(language) for said in self.entry.sequel.sentences())
+            yield from (message.render(language) for message in self.entry.sequel.sentences())
         for step in self.verdict.steps:
-            title, seen = step_title(step.name).render(language), step.sentence.render(language)
-            yield f"  {marks[step.outcome.value]} {title}: {seen}"
+            title, detail = step_title(step.name).render(language), step.sentence.render(language)
+            yield f"  {marks[step.outcome.value]} {title}: {detail}"
 
     def as_json(self, language: str) -> dict[str, Any]:
-        """The verdict for a program."""
+        """Return the verdict as JSON, with messages in *language*."""
         return {
             "genuine": self.genuine,
             "finding": self.verdict.finding.value,
@@ -107,11 +107,11 @@ class Checked:
             "since": self.entry.sequel.as_json() if self.entry else None,
             "steps": [
                 {
-                    "name": one.name.value,
-                    "outcome": one.outcome.value,
-                    "sentence": one.sentence.render(language),
+                    "name": step.name.value,
+                    "outcome": step.outcome.value,
+                    "sentence": step.sentence.render(language),
                 }
-                for one in self.verdict.steps
+                for step in self.verdict.steps
             ],
         }
 
@@ -121,22 +121,22 @@ def _register(digest: str) -> RegisterEntry | None:
 
 
 def system_act_now() -> Actor:
-    """The portal's own act, now."""
+    """Return the system actor for the current time."""
     from datetime import UTC, datetime
 
     return system_actor(datetime.now(UTC))
 
 
 def throttle(session: Session, act: Actor, limit: str = "verify") -> None:
-    """Count one check of this corner of the network. Raises `TooMany`."""
+    """Count one verification against the subnet's rate limit. Raise `RateLimitExceeded` if it is exceeded."""
     enter(session, act, limits=limits(limit, act))
 
 
 def count_check(act: Actor, limit: str = "verify") -> None:
-    """Count one check, as `throttle` does, where that can be written down. Raises `TooMany`.
+    """Apply the rate limit as `throttle_verification` does, but fail open on database errors.
 
-    A database that takes nothing (its disk is full, its standby gone) is no reason to tell nobody whether a
-    letter is genuine.
+    Verification must keep working while the database cannot accept writes (disk full, standby lost). Raise
+    `RateLimitExceeded` if the limit is exceeded.
     """
     try:
         db.run(throttle, act, limit)
@@ -145,9 +145,10 @@ def count_check(act: Actor, limit: str = "verify") -> None:
 
 
 def look_up(act: Actor, reference: str) -> RegisterEntry | None:
-    """What a reference alone tells (`service.by_reference`). Raises `TooMany`.
+    """Return the register entry for a reference, as `service.find_by_reference` does.
 
-    A published letter is everybody's, and may be in the news; trying other numbers is counted.
+    Lookups of published letters are not rate limited, because they are public and may be in the news. Any
+    other lookup counts and may raise `RateLimitExceeded`.
     """
     entry = db.read(lambda session, _act: service.by_reference(session, reference), act)
     if entry is None or not entry.is_published:
@@ -156,18 +157,18 @@ def look_up(act: Actor, reference: str) -> RegisterEntry | None:
 
 
 def check_upload(data: bytes, *, house: Installation) -> Checked:
-    """The verdict on an uploaded file. Bytes that are registered are answered from the register.
+    """Verify an uploaded file. A registered file is answered from the register without being parsed.
 
-    Everything else is parsed in a process of its own with limits, and deleted when that ends; one at a
-    time, because each may take hundreds of megabytes and many seconds. Raises `Busy`.
+    Any other file is parsed in a sandboxed subprocess and then deleted. Only one runs at a time, because each
+    may take hundreds of megabytes and many seconds. Raise `VerifierBusyError` if the wait times out.
     """
     from portal.core.digest import digest_bytes
 
     digest = digest_bytes(data)
     entry = _register(digest)
-    known = check_register(digest, lambda _digest: entry)
-    if known is not None:
-        return Checked(known, entry)
+    verdict = check_register(digest, lambda _digest: entry)
+    if verdict is not None:
+        return Checked(verdict, entry)
     if not _one_check.acquire(timeout=PATIENCE):
         raise Busy
     try:
@@ -192,9 +193,10 @@ def check_file(
     vkey: str | None = None,
     proof: str | None = None,
 ) -> Checked:
-    """Every step on the file at *path*. Certificate (PEM) and key default to this installation's.
+    """Run all verification steps on the file at *path*.
 
-    With *offline* the register is not asked, and proof, certificate and key are only those given.
+    The certificate (PEM) and log key default to this installation's. With *offline*, the register is not
+    queried and only the given proof, certificate and key are used.
     """
     if offline:
         return check_file_offline(path, certificate=certificate, vkey=vkey, proof=proof)
@@ -227,9 +229,10 @@ def check_file_offline(
 
 
 def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: Installation) -> str:
-    """The certificates (PEM) that a registered letter is checked with; *read* gives its file.
+    """Return the certificates (PEM) to verify a registered letter with.
 
-    Those of today; or those in the letter, where the seal's key was another one when it was sealed.
+    These are the current certificates or, if the seal's key has been rotated since, those embedded in the
+    letter. *read* returns the letter's file.
     """
     if projection["seal"]["fingerprint"] == house.sealer.fingerprint:
         return house.sealer.pem()
@@ -237,7 +240,7 @@ def seal_of(projection: Mapping[str, Any], read: Callable[[], bytes], house: Ins
 
 
 def _letter_in(path: Path, entry: RegisterEntry, size: int, *, house: Installation) -> Checked:
-    """The steps on the letter that an archival copy begins with: the register has the copy as a whole."""
+    """Verify the original letter at the start of an archival copy. The whole copy is already registered."""
     with tempfile.TemporaryDirectory(prefix="rensho-check-") as folder:
         letter = Path(folder) / "letter"
         with path.open("rb") as file:
@@ -253,24 +256,24 @@ def _proof(issue_id: str) -> str | None:
 
 
 def proof_of(session: Session, issue_id: str, *, copy: int = 0) -> str:
-    """The log proof of an issue, or of its *copy*-th archival copies, as text.
+    """Return the log proof of an issue, or of its archival copies numbered *copy*, as text.
 
-    That of an issue is signed by the key that its record names, even if the log has another one by now.
-    Raises `NotFound` until a checkpoint covers it (some seconds).
+    An issue's proof is signed by the key named in its record, even if the log key has been rotated since.
+    Raise `NotFound` until a checkpoint covers the entry, which takes a few seconds.
     """
     if copy:
-        found = log.proof_for(session, ARCHIVED, service.archived_subject(issue_id, copy))
+        proof = log.proof_for(session, ARCHIVED, service.archived_subject(issue_id, copy))
     else:
-        found = log.proof_for(session, ISSUED, issue_id, vkey=service.log_key_of(session, issue_id))
-    if found is None:
+        proof = log.proof_for(session, ISSUED, issue_id, vkey=service.log_key_of(session, issue_id))
+    if proof is None:
         raise NotFound(
             msg("The log has not been signed since the letter was issued; try again in a few seconds.")
         )
-    return found.text()
+    return proof.text()
 
 
 def seal_health(house: Installation, at: datetime) -> list[tuple[bool, LazyMessage]]:
-    """Whether the seal can be used at *at* and for how long: each finding with whether it is good."""
+    """Check that the seal is usable at *at* and not about to expire. Return (ok, message) pairs."""
     problem, left = house.sealer.problem(at), house.sealer.not_after - at
     if problem is not None:
         return [(False, problem)]
@@ -278,16 +281,16 @@ def seal_health(house: Installation, at: datetime) -> list[tuple[bool, LazyMessa
     if left < EXPIRY_WARNING:
         findings = [(False, msg("The seal’s certificate expires in %(n)s days.", n=left.days))]
     if house.sealer.self_made:
-        told = msg(
+        notice = msg(
             "No certificate authority vouches for the seal’s certificate; fine for trying out, not for real "
             "letters."
         )
-        findings.append((True, told))
+        findings.append((True, notice))
     return findings
 
 
 def health(session: Session, act: Actor, *, house: Installation) -> list[tuple[bool, LazyMessage]]:
-    """What `rensho doctor` reports: each finding with whether it is good."""
+    """Return the (ok, message) pairs that ``rensho doctor`` reports."""
     findings: list[tuple[bool, LazyMessage]] = []
     checked = integrity.check(session, house.log_key)
     if checked.is_sound:

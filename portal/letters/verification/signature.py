@@ -1,9 +1,12 @@
-"""The signature itself: where it stands in the bytes, and whether the pinned key made it.
+"""Locate the CMS signature in a PDF and verify it against the pinned certificate.
 
-Done by hand on asn1crypto and cryptography rather than with a library's "valid", for three reasons.
-The key is *pinned*: a path to some trusted root proves nothing here. A CMS has parts that no
-signature covers (certificates, unsigned attributes, spellings of the same value, padding), and a
-change of one byte there must be seen too. And it works on a file whose structure cannot be read.
+This uses asn1crypto and cryptography directly instead of a validation library, for three reasons:
+
+- The key is pinned, so a path to a trusted root proves nothing.
+- Parts of a CMS are not covered by the signature (certificates, unsigned attributes, alternative encodings of
+  a value, padding), and a one-byte change there must be detected too.
+- The check must work even if the PDF structure cannot be parsed.
+
 Formats: ISO 32000-2 §12.8, RFC 5652, RFC 5035, ETSI EN 319 142-1.
 """
 
@@ -37,8 +40,8 @@ _RSA_SHA256: Final = bytes.fromhex("300d06092a864886f70d01010b0500")
 _ECDSA_SHA256: Final = bytes.fromhex("300a06082a8648ce3d040302")
 
 
-class BadSignature(Exception):  # noqa: N818 - it reads as what happened
-    """The signature is not the pinned key's over these bytes, or not written the way the seal writes it."""
+class BadSignature(Exception):  # noqa: N818
+    """The signature was not made by the pinned key over these bytes, or is not encoded as expected."""
 
     def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
@@ -47,20 +50,25 @@ class BadSignature(Exception):  # noqa: N818 - it reads as what happened
 
 @dataclass(frozen=True)
 class Pinned:
-    """The certificate a letter must be sealed with, and the others published with it (all DER)."""
+    """The pinned seal certificate and the other certificates published with it, all in DER."""
 
     certificate: bytes
     others: tuple[bytes, ...]
 
     @classmethod
     def parse(cls, text: str) -> Pinned:
-        """From ``seal.pem``: the one certificate that is no CA's is the seal's. Raises `ValueError`."""
-        found = [der for kind, _, der in pem.unarmor(text.encode(), multiple=True) if kind == "CERTIFICATE"]
-        own = [der for der in found if len(found) == 1 or not _is_ca(der)]
-        if len(own) != 1:
+        """Parse ``seal.pem``, taking the only non-CA certificate as the seal's.
+
+        Raise `ValueError` unless there is exactly one seal certificate.
+        """
+        certificates = [
+            der for kind, _, der in pem.unarmor(text.encode(), multiple=True) if kind == "CERTIFICATE"
+        ]
+        seal_certificates = [der for der in certificates if len(certificates) == 1 or not _is_ca(der)]
+        if len(seal_certificates) != 1:
             raise ValueError("there is not exactly one sealing certificate among these")
-        x509.load_der_x509_certificate(own[0])
-        return cls(own[0], tuple(der for der in found if der != own[0]))
+        x509.load_der_x509_certificate(seal_certificates[0])
+        return cls(seal_certificates[0], tuple(der for der in certificates if der != seal_certificates[0]))
 
     @property
     def fingerprint(self) -> str:
@@ -73,7 +81,7 @@ class Pinned:
 
 @dataclass(frozen=True)
 class Place:
-    """Where the signature stands: the signed ranges are [0, start) and [end, end + rest)."""
+    """The byte range of a signature. The signed ranges are [0, start) and [end, end + rest)."""
 
     start: int
     end: int
@@ -81,17 +89,17 @@ class Place:
 
 
 def find(data: bytes) -> list[Place]:
-    """Every signature in the bytes, by its byte range; one that begins elsewhere than at 0 has start 0."""
+    """Return the byte range of every signature. A range that does not begin at 0 gets ``start=0``."""
     places = []
     for match in _BYTE_RANGE.finditer(data):
         first, start, end, rest = (int(number) for number in match.groups())
         places.append(Place(start if first == 0 else 0, end, rest))
-    # A byte range that is written in a way we do not read is still a signature: count it.
+    # A byte range in a syntax that the pattern does not match still counts as a signature.
     return places + [Place(0, 0, 0)] * (data.count(b"/ByteRange") - len(places))
 
 
 def hole_problem(data: bytes, place: Place) -> LazyMessage | None:
-    """Why the signed ranges are not the whole file with one gap for the signature; None if they are."""
+    """Return an error unless the signed ranges cover the whole file except for the signature itself."""
     if not 0 < place.start < place.end <= len(data):
         return msg("The signed ranges are not the beginning and the end of the file.")
     if place.end + place.rest != len(data):
@@ -106,10 +114,10 @@ def hole_problem(data: bytes, place: Place) -> LazyMessage | None:
 
 
 def check(data: bytes, place: Place, pinned: Pinned) -> str | None:
-    """Check that the pinned key signed the two ranges; the time stamp's time (RFC 3339) if it has one.
+    """Verify that the pinned key signed both ranges, and return the timestamp (RFC 3339), if any.
 
-    Raises `BadSignature`. Says nothing about whether the ranges are the whole file (`hole_problem`).
-    The time stamp must be about this signature; whether its authority is to be trusted is not judged.
+    Raise `SignatureError` on failure. Use `check_coverage` to check that the ranges cover the whole file. The
+    timestamp must belong to this signature; whether its authority is trusted is not checked.
     """
     der = _der(data, place)
     info, signer = _signer(der)
@@ -121,12 +129,15 @@ def check(data: bytes, place: Place, pinned: Pinned) -> str | None:
         _check_key(signer, pinned)
         _check_form(der, info, signer, pinned)
         return _timestamp(signer)
-    except (ValueError, TypeError, KeyError, IndexError) as error:  # asn1crypto parses late
+    except (ValueError, TypeError, KeyError, IndexError) as error:  # asn1crypto parses lazily.
         raise BadSignature(msg("The signature cannot be read.")) from error
 
 
 def is_signed_with(data: bytes, place: Place, pinned: Pinned) -> bool:
-    """Whether the signature *claims* to be the pinned key's: a forgery may, a stranger's file does not."""
+    """Return True if the signature includes the pinned certificate, without verifying it.
+
+    This distinguishes a forged letter from an unrelated file.
+    """
     try:
         info, _ = _signer(_der(data, place))
         return pinned.certificate in _certificates(info)
@@ -135,9 +146,10 @@ def is_signed_with(data: bytes, place: Place, pinned: Pinned) -> bool:
 
 
 def certificates_in(data: bytes) -> str:
-    """The certificates in the only signature of *data*, as ``seal.pem`` has them; raises `BadSignature`.
+    """Return the certificates of the file's only signature, in the format of ``seal.pem``.
 
-    For a file that is registered: in any other they prove nothing.
+    Use this only for registered files: the certificates in any other file prove nothing. Raise
+    `SignatureError` unless there is exactly one readable signature.
     """
     places = find(data)
     if len(places) != 1:
@@ -146,19 +158,21 @@ def certificates_in(data: bytes) -> str:
     return "".join(pem.armor("CERTIFICATE", der).decode() for der in _certificates(info))
 
 
-# --- the parts ------------------------------------------------------------------------------------
+# --- CMS parsing and checks ---
 
 
 def _is_ca(der: bytes) -> bool:
     try:
-        found = x509.load_der_x509_certificate(der).extensions.get_extension_for_class(x509.BasicConstraints)
+        constraints = x509.load_der_x509_certificate(der).extensions.get_extension_for_class(
+            x509.BasicConstraints
+        )
     except x509.ExtensionNotFound:
         return False
-    return found.value.ca
+    return constraints.value.ca
 
 
 def _der(data: bytes, place: Place) -> bytes:
-    """The CMS in the gap; what pads it must be zeros, which nothing else could check."""
+    """Return the CMS between the signed ranges. Its padding is not signed, so it must be all zeros."""
     try:
         raw = bytes.fromhex(data[place.start + 1 : place.end - 1].decode("ascii"))
         content = cms.ContentInfo.load(raw)
@@ -171,7 +185,7 @@ def _der(data: bytes, place: Place) -> bytes:
 
 
 def _signer(der: bytes) -> tuple[Any, Any]:
-    """The SignedData and its only signer."""
+    """Return the SignedData and its only SignerInfo."""
     try:
         content = cms.ContentInfo.load(der, strict=True)
         if content["content_type"].native != "signed_data":
@@ -209,7 +223,7 @@ def _check_attributes(signer: Any, digest: bytes, pinned: Pinned) -> None:
 
 
 def _check_key(signer: Any, pinned: Pinned) -> None:
-    # RFC 5652 §5.4: what is signed is the attributes as an explicit SET OF, not as they stand.
+    # RFC 5652 §5.4: the signature covers the attributes encoded as an explicit SET OF, not as stored.
     signed = b"\x31" + signer["signed_attrs"].dump()[1:]
     key, signature = pinned.x509.public_key(), signer["signature"].native
     algorithm = signer["signature_algorithm"].dump()
@@ -225,18 +239,18 @@ def _check_key(signer: Any, pinned: Pinned) -> None:
 
 
 def _check_form(der: bytes, info: Any, signer: Any, pinned: Pinned) -> None:
-    """All that is outside of what is signed must be, byte for byte, what the seal writes.
+    """Check that everything the signature does not cover is encoded exactly as the signer writes it.
 
-    So the CMS is put together again from its signed parts and from what is known beforehand, and
-    compared. What a time-stamp authority answered is taken as it is.
+    The CMS is rebuilt from its signed parts and known values, then compared byte for byte. The timestamp
+    token is taken as is.
     """
-    own = asn1_x509.Certificate.load(pinned.certificate)["tbs_certificate"]
+    tbs_certificate = asn1_x509.Certificate.load(pinned.certificate)["tbs_certificate"]
     certificates, unsigned = _certificates(info), signer["unsigned_attrs"]
-    stamps = [one.dump() for one in unsigned or ()]
+    stamps = [attribute.dump() for attribute in unsigned or ()]
     signer_info = _tlv(
         0x30,
         _VERSION_1,
-        _tlv(0x30, own["issuer"].dump(), own["serial_number"].dump()),
+        _tlv(0x30, tbs_certificate["issuer"].dump(), tbs_certificate["serial_number"].dump()),
         _SHA256_WITH_NULL,
         signer["signed_attrs"].dump(),
         signer["signature_algorithm"].dump(),
@@ -254,13 +268,14 @@ def _check_form(der: bytes, info: Any, signer: Any, pinned: Pinned) -> None:
     if (
         _tlv(0x30, _OID_SIGNED_DATA, _tlv(0xA0, signed_data)) != der
         or sorted(certificates) != sorted((pinned.certificate, *pinned.others))
-        or [one["type"].native for one in unsigned or ()] not in ([], ["signature_time_stamp_token"])
+        or [attribute["type"].native for attribute in unsigned or ()]
+        not in ([], ["signature_time_stamp_token"])
     ):
         raise BadSignature(msg("The signature is written in another way than the seal writes it."))
 
 
 def _tlv(tag: int, *parts: bytes) -> bytes:
-    """A DER value (X.690 §8.1, §10.1): tag, shortest length, contents."""
+    """Encode a DER value (X.690 §8.1, §10.1): tag, minimal length, contents."""
     content = b"".join(parts)
     length = len(content)
     if length < 0x80:
@@ -270,7 +285,7 @@ def _tlv(tag: int, *parts: bytes) -> bytes:
 
 
 def _timestamp(signer: Any) -> str | None:
-    """The time in the time stamp, which must be one of this signature."""
+    """Return the time in the timestamp token, if any, after checking that it covers this signature."""
     for attribute in signer["unsigned_attrs"] or ():
         try:
             (token,) = attribute["values"]

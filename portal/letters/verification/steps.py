@@ -1,4 +1,4 @@
-"""The steps of a verification that look into the file (DESIGN §7, all but the register)."""
+"""The verification steps that inspect the file: signature, coverage, DocMDP, record and log."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from portal.letters.verification.verdict import Outcome, Step, StepName
 from portal.lib.pdf.images import Image
 
 MAX_BYTES: Final = 64 * 1024 * 1024
-"""No letter of ours is larger; a larger file is not read."""
+"""Maximum file size. No letter is larger, so a larger file is not read."""
 RECORD_FACTS: Final = (
     "reference",
     "edition",
@@ -42,20 +42,20 @@ RECORD_FACTS: Final = (
     "works",
     "draft",
 )
-"""The facts that come from a record (`record_facts`)."""
+"""The keys that `get_record_facts` takes from a record."""
 MAX_FACTS: Final = 1_000_000
-"""Characters of JSON that a record may make us hand on; thirty-six names take some thousands."""
+"""Maximum size of a record's facts, in characters of JSON. Thirty-six names take a few thousand."""
 ISSUED: Final = "letters:letter:issued"
 ARCHIVED: Final = "letters:letter:archived"
-"""Entries about letters, and about their archival copies (`portal.letters.seal.long_term`)."""
+"""Log entry kinds for letters and for their archival copies (`portal.letters.seal.long_term`)."""
 
 Render = Callable[[Mapping[str, Any], bytes, Iterable[Image]], bytes]
-"""`portal.letters.pdf.letter.letter_pdf`: from a projection, its schedule and pictures to the unsealed PDF."""
+"""A function that renders the unsealed PDF from a projection, its schedule and its images."""
 
 
 @dataclass
 class _Case:
-    """One file under examination, and what the steps so far have found."""
+    """The file being verified and the results of the steps so far."""
 
     data: bytes
     digest: str
@@ -67,7 +67,7 @@ class _Case:
     projection_bytes: bytes = b""
     schedule: bytes = b""
     copy: bytes = b""
-    """The entire file, where it is an archival copy; `data` is then the letter that it begins with."""
+    """The whole file if it is an archival copy. `data` is then the original letter at its start."""
     facts: dict[str, Any] = field(default_factory=dict)
 
 
@@ -79,7 +79,7 @@ def file_steps(
     proof_text: str | None,
     render: Render | None,
 ) -> tuple[list[Step], dict[str, Any], bool]:
-    """The five steps without the register, the facts, and whether the file claims to be of ours."""
+    """Run the five file steps. Return them, the facts, and whether the file claims to be a letter."""
     if len(data) > MAX_BYTES:
         step = _failed(StepName.signature, msg("The file is larger than any letter."))
         return [step, *(_no(name, msg("The file was not read.")) for name in list(StepName)[2:])], {}, False
@@ -88,8 +88,10 @@ def file_steps(
     except ValueError:
         pinned = None
     letter = _letter_in(data, digest, proof_text)
-    given = render or _letter_pdf()
-    case = _Case(letter, digest, pinned, given, find(letter), copy=data if len(letter) < len(data) else b"")
+    renderer = render or _letter_pdf()
+    case = _Case(
+        letter, digest, pinned, renderer, find(letter), copy=data if len(letter) < len(data) else b""
+    )
     _open(case)
     steps = [
         _signature(case),
@@ -103,19 +105,21 @@ def file_steps(
 
 
 def _letter_in(data: bytes, digest: str, proof_text: str | None) -> bytes:
-    """The letter that an archival copy begins with, if the proof's entry says that it is one; else all.
+    """Return the original letter if the proof describes *data* as an archival copy, otherwise *data*.
 
-    Whether the entry is in the log is for the log's step to find out: without that nothing is genuine.
+    The proof is not validated here. The log step does that, and no file is genuine without it.
     """
     try:
         entry = json.loads(TlogProof.parse(proof_text or "").extra or b"")
         if entry["kind"] != ARCHIVED:
             return data
-        (one,) = (one for one in entry["payload"]["editions"].values() if one["file"] == digest)
-        letter = data[: int(one["size"])]
+        (edition,) = (
+            edition for edition in entry["payload"]["editions"].values() if edition["file"] == digest
+        )
+        letter = data[: int(edition["size"])]
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         return data
-    return letter if digest_bytes(letter) == one["original"] else data
+    return letter if digest_bytes(letter) == edition["original"] else data
 
 
 def _letter_pdf() -> Render:
@@ -130,8 +134,12 @@ def _open(case: _Case) -> None:
         files = case.pdf.embedded_files()
     except Unreadable:
         return
-    records = [one for name, one in files.items() if name.startswith("record.") and name.endswith(".json")]
-    schedules = [one for name, one in files.items() if name.startswith("schedule.") and name.endswith(".csv")]
+    records = [
+        content for name, content in files.items() if name.startswith("record.") and name.endswith(".json")
+    ]
+    schedules = [
+        content for name, content in files.items() if name.startswith("schedule.") and name.endswith(".csv")
+    ]
     if len(records) != 1 or len(schedules) != 1 or len(files) != 2:
         return
     try:
@@ -146,7 +154,7 @@ def _open(case: _Case) -> None:
 
 
 def record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
-    """What a verdict shows of a projection. Raises `KeyError` or `TypeError` if it is none."""
+    """Return the facts that a verdict shows. Raise `KeyError` or `TypeError` for an invalid projection."""
     facts = {
         "reference": projection["reference"],
         "edition": projection["edition"],
@@ -155,7 +163,7 @@ def record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
         "association": projection["association"]["names"],
         "addressee": projection["addressee"]["names"],
         "total": projection["signatories"]["total"],
-        "named": [one["names"] for one in projection["signatories"]["named"]],
+        "named": [signatory["names"] for signatory in projection["signatories"]["named"]],
         "works": projection["schedule"]["works"],
     }
     return {**facts, "draft": True} if projection.get("draft") else facts
@@ -245,8 +253,8 @@ def _record(case: _Case) -> Step:
     if problem is not None:
         return _failed(name, problem)
     try:
-        # Any way in which a forged record breaks the layout is one answer: these are not its pages.
-        drawn = frozenset(str(one["drawn"]) for one in images.named(case.projection))
+        # A forged record can break the layout in any way, so all errors give the same result.
+        drawn = frozenset(str(image["drawn"]) for image in images.named(case.projection))
         rendered = case.render(case.projection, case.schedule, case.pdf.pictures(drawn))
         problem = case.pdf.differs_from(rendered)
     except Unreadable:
@@ -259,19 +267,19 @@ def _record(case: _Case) -> Step:
 
 
 def _record_problem(case: _Case, projection: Mapping[str, Any]) -> LazyMessage | None:
-    """What is wrong with the embedded files themselves."""
+    """Return an error if the embedded record or schedule is invalid or inconsistent."""
     try:
         if canonical(projection) != case.projection_bytes:
             return msg("The embedded record is not in its canonical form.")
-        told, rows = projection["schedule"], len(read_schedule(case.schedule))
-        if (told["digest"], told["rows"]) != (digest_bytes(case.schedule), rows):
+        declared, rows = projection["schedule"], len(read_schedule(case.schedule))
+        if (declared["digest"], declared["rows"]) != (digest_bytes(case.schedule), rows):
             return msg("The embedded schedule is not the one the record names.")
         fingerprint, is_stamped = projection["seal"]["fingerprint"], projection["seal"]["timestamped"]
     except (ValueError, KeyError, TypeError):
         return msg("The embedded record cannot be read.")
     if case.pinned is not None and fingerprint != case.pinned.fingerprint:
         return msg("The record names another certificate as its seal’s.")
-    # A time stamp stands beside the signature, not under it: anybody can add one or take it away.
+    # The signature does not cover its timestamp, so anyone can add or remove one.
     if "timestamp" in case.facts and (case.facts["timestamp"] is not None) is not is_stamped:
         return msg("The record and the signature do not agree on whether there is a time stamp.")
     return None
@@ -303,31 +311,37 @@ def _log(case: _Case, log_vkey: str | None, proof_text: str | None) -> Step:
 
 
 def _entry_problem(case: _Case, data: bytes, verifier: Verifier) -> LazyMessage | None:
-    """Why the entry, which is in the log, is not about this file; None if it is."""
+    """Return an error unless the log entry, already proved to be in the log, describes this file."""
     try:
         entry = json.loads(data)
         payload = entry["payload"]
-        editions = {one["file"]: (edition, one) for edition, one in payload["editions"].items()}
+        editions = {digests["file"]: (edition, digests) for edition, digests in payload["editions"].items()}
         if entry["kind"] != (ARCHIVED if case.copy else ISSUED):
             return msg("The entry is not about the issue of a letter.")
         if case.digest not in editions:
             return msg("The entry is about another file: this one differs from the one issued.")
-        edition, one = editions[case.digest]
-        told = (edition, payload["reference"], payload["commitment"], one["projection"], one["schedule"])
+        edition, digests = editions[case.digest]
+        logged = (
+            edition,
+            payload["reference"],
+            payload["commitment"],
+            digests["projection"],
+            digests["schedule"],
+        )
         if case.projection is not None:
-            own = case.projection
-            seen = (
-                own["edition"],
-                own["reference"],
-                own["commitment"],
+            projection = case.projection
+            embedded = (
+                projection["edition"],
+                projection["reference"],
+                projection["commitment"],
                 digest_bytes(case.projection_bytes),
                 digest_bytes(case.schedule),
             )
-            if told != seen or own["rehearsal"] is not payload["rehearsal"]:
+            if logged != embedded or projection["rehearsal"] is not payload["rehearsal"]:
                 return msg("The entry and the embedded record contradict each other.")
-            # A copy may be from when the log had another key; the letter in it is checked by itself.
-            if own["log"]["vkey"] != verifier.vkey and not (
-                case.copy and own["log"]["origin"] == verifier.name
+            # A copy may have been logged under another key. The letter inside it is verified separately.
+            if projection["log"]["vkey"] != verifier.vkey and not (
+                case.copy and projection["log"]["origin"] == verifier.name
             ):
                 return msg("The record names another log.")
     except (ValueError, KeyError, TypeError, AttributeError):

@@ -1,6 +1,6 @@
-"""What a verification says: its steps in the order of DESIGN §7, and the verdict they add up to. Pure.
+"""The result of a verification: its steps and the overall verdict.
 
-A verdict can be written as JSON and read back, because the steps are taken in another process.
+A verdict can be serialized to JSON and back, because the steps run in a subprocess.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 
 class StepName(StrEnum):
-    """The steps, in order."""
+    """The verification steps, in order."""
 
     register = "register"
     signature = "signature"
@@ -25,7 +25,7 @@ class StepName(StrEnum):
 
 
 class Outcome(StrEnum):
-    """How a step went."""
+    """The result of one step."""
 
     passed = "passed"
     failed = "failed"
@@ -33,7 +33,7 @@ class Outcome(StrEnum):
 
 
 class Finding(StrEnum):
-    """What the file is."""
+    """The overall status of a verified file."""
 
     genuine = "genuine"
     altered = "altered"
@@ -45,7 +45,7 @@ class Finding(StrEnum):
 
 @dataclass(frozen=True)
 class Step:
-    """One step: how it went, and a sentence that says what was seen."""
+    """One verification step: its outcome and a message that explains it."""
 
     name: StepName
     outcome: Outcome
@@ -63,7 +63,7 @@ _TITLES: Final[Mapping[StepName, LazyMessage]] = {
 
 
 def step_title(name: StepName) -> LazyMessage:
-    """What a step is about, for a page or a terminal."""
+    """Return a step's title, for a page or a terminal."""
     return _TITLES[name]
 
 
@@ -83,14 +83,16 @@ _FINDINGS: Final[Mapping[Finding, LazyMessage]] = {
 
 @dataclass(frozen=True)
 class Verdict:
-    """The answer. ``genuine`` is what an exit code hangs on: issued, unaltered and still standing.
+    """The result of verifying a file.
 
-    ``facts`` are JSON, for showing: ``sha256``, ``size`` (bytes), and as far as known ``reference``,
-    ``edition``, ``date``, ``rehearsal``, ``draft`` (of drafts only), ``association``, ``addressee``,
-    ``total``, ``named``, ``works``, ``signer``, ``fingerprint``, ``signed_at``, ``timestamp``,
-    ``log_origin``, ``log_index``, ``log_size``, ``reason`` (why withdrawn). Of a file that is *altered*,
-    *unknown* or a *draft* those from its record are under ``claimed`` instead: anybody can have written
-    them, so never show them as true.
+    ``genuine`` determines the exit code. It means issued, unaltered, and neither withdrawn nor superseded.
+
+    ``facts`` is JSON for display: ``sha256``, ``size`` (bytes) and, where known, ``reference``, ``edition``,
+    ``date``, ``rehearsal``, ``draft`` (drafts only), ``association``, ``addressee``, ``total``, ``named``,
+    ``works``, ``signer``, ``fingerprint``, ``signed_at``, ``timestamp``, ``log_origin``, ``log_index``,
+    ``log_size`` and ``reason`` (for the withdrawal). For an *altered*, *unknown* or *draft* file, the facts
+    from its record are under ``claimed`` instead. Anyone could have written them, so never present them as
+    true.
     """
 
     finding: Finding
@@ -103,13 +105,13 @@ class Verdict:
 
     @property
     def sentence(self) -> LazyMessage:
-        """The finding in words."""
+        """The message that describes the status."""
         if self.genuine and self.facts.get("rehearsal"):
             return msg("This file is a genuine rehearsal. It is not a letter and was sent to nobody.")
         return _FINDINGS[self.finding]
 
     def step(self, name: StepName) -> Step | None:
-        """The step of this name, if it is among those that were looked at."""
+        """Return the step with this name, or None if it was not run."""
         return next((step for step in self.steps if step.name is name), None)
 
     @property
@@ -118,11 +120,11 @@ class Verdict:
         return tuple(step.name for step in self.steps if step.outcome is Outcome.failed)
 
 
-# --- as JSON --------------------------------------------------------------------------------------
+# --- JSON serialization ---
 
 
 def as_json(verdict: Verdict) -> dict[str, Any]:
-    """The verdict as JSON, sentences untranslated."""
+    """Serialize a verdict to JSON, leaving its messages untranslated."""
     return {
         "finding": verdict.finding.value,
         "facts": dict(verdict.facts),
@@ -138,7 +140,7 @@ def as_json(verdict: Verdict) -> dict[str, Any]:
 
 
 def from_json(value: Mapping[str, Any]) -> Verdict:
-    """The verdict of `as_json`. Raises `ValueError` or `KeyError` for anything else."""
+    """Load a verdict written by `serialize_verdict`. Raise `ValueError` or `KeyError` if it is invalid."""
     return Verdict(
         Finding(value["finding"]),
         tuple(

@@ -1,12 +1,19 @@
-"""Is this file a letter the association issued? Every step of DESIGN §7, in order.
+"""Run the verification steps that decide whether a file is a letter issued by the association.
 
-1. its SHA-256 is in the register; 2. exactly one signature, by the pinned key; 3. which covers the
-whole file; 4. and forbids every change; 5. the embedded record gives the very pages; 6. the log has
-an entry about this very file. The first is the portal's own answer and needs no parsing. The others
-can be taken by a stranger, offline, with the certificate, the log's key and the proof.
+The steps, in order, check that:
 
-What makes a file genuine is that its very bytes were issued: the register says so, or the log does.
-A valid signature alone does not: without a proof the verdict is *unknown*, and the steps say why.
+- the file's SHA-256 is in the register;
+- it has exactly one signature, made by the pinned key;
+- the signature covers the whole file;
+- the signature forbids all changes;
+- the embedded record renders to the same pages;
+- the log has an entry for this exact file.
+
+The first step needs the portal but no parsing. Anyone can run the others offline, given the certificate, the
+log key and the proof.
+
+A file is genuine only if the register or the log confirms that these exact bytes were issued. A valid
+signature is not enough: without a proof the verdict is *unknown*, and the steps explain why.
 """
 
 from __future__ import annotations
@@ -52,12 +59,12 @@ __all__ = [
 ]
 
 SECONDS: Final = 20
-"""Processor time for checking a file that may be a letter."""
+"""CPU time limit for verifying a file that may be a letter."""
 _LETTER_PDF: Final = "portal.letters.pdf.letter:letter_pdf"
 
 
 class Registered(Protocol):
-    """What the register tells of a file: of which letter it is the original, and how that stands."""
+    """The register data for a file: the letter it belongs to and that letter's state."""
 
     @property
     def reference(self) -> str: ...
@@ -72,19 +79,19 @@ class Registered(Protocol):
 
 
 Register = Callable[[str], Registered | None]
-"""The register: from a file's digest to what it tells, None if the file was never registered."""
+"""A function that returns the register data for a file digest, or None if it is not registered."""
 
 
 def check_register(digest: str, register: Register) -> Verdict | None:
-    """The portal's own answer for the file with this digest; None if it is not in the register.
+    """Return the verdict for a digest from the register alone, or None if it is not registered.
 
-    Nothing is parsed: these are the bytes that were registered.
+    The file is not parsed, because a matching digest identifies the registered bytes.
     """
-    found = register(digest)
-    if found is None:
+    entry = register(digest)
+    if entry is None:
         return None
-    facts = {**record_facts(found.projection), "sha256": digest, "reason": found.end_reason}
-    return Verdict(_standing(found), (_register_step(found),), facts)
+    facts = {**record_facts(entry.projection), "sha256": digest, "reason": entry.end_reason}
+    return Verdict(_standing(entry), (_register_step(entry),), facts)
 
 
 def verify_bytes(
@@ -96,12 +103,12 @@ def verify_bytes(
     register: Register | None = None,
     render: Render | None = None,
 ) -> Verdict:
-    """All steps, in this process. For files from strangers use `verify_in_subprocess`.
+    """Run all steps in this process. For untrusted files, use `verify_in_subprocess`.
 
-    *certificate_pem* is ``seal.pem``, *log_vkey* the log's verifier key, *proof_text* the letter's
-    ``.tlog-proof``; without one of them its steps are *not possible*. *render* is
-    `portal.letters.pdf.letter.letter_pdf` unless a test gives another. Never raises for what a file,
-    certificate, key or proof holds: that is what the steps tell.
+    *certificate_pem* is ``seal.pem``, *log_vkey* is the log's verifier key and *proof_text* is the letter's
+    ``.tlog-proof``. If one is missing, the steps that need it are *not possible*. *render* defaults to
+    `portal.letters.pdf.letter.render_letter_pdf`; tests override it. An invalid file, certificate, key or
+    proof never raises an exception; it is reported in the steps.
     """
     digest = digest_bytes(data)
     steps, facts, is_ours = file_steps(data, digest, certificate_pem, log_vkey, proof_text, render)
@@ -119,10 +126,10 @@ def verify_in_subprocess(
     megabytes: int = 512,
     render: str = _LETTER_PDF,
 ) -> Verdict:
-    """All steps, those that parse the file in a child process with limits on time and memory.
+    """Run all steps, parsing the untrusted file at *path* in a sandboxed subprocess.
 
-    The file at *path* may be anything. *seconds* bounds processor time and waiting; *megabytes* the
-    child's address space (Linux; elsewhere only the time is bounded). *render* is ``module:function``.
+    *seconds* limits CPU time and the wait for the result. *megabytes* limits the subprocess's address space
+    on Linux; elsewhere only time is limited. *render* has the form ``module:function``.
     """
     digest, size = _digest_of_file(path), path.stat().st_size
     request = {
@@ -156,12 +163,14 @@ def verify_in_subprocess(
 
 
 def _environment() -> dict[str, str]:
-    """For the child: none of the portal's settings, among which are secrets, and no certificate authority.
+    """Return the subprocess environment, without the portal's settings (they include secrets) or CAs.
 
-    It trusts none but the one that it is given; a library would read them all, for a fifth of its start.
+    The subprocess trusts only the certificate it is given, and loading the system CAs would slow its startup.
     """
-    own = {name: value for name, value in os.environ.items() if not name.startswith(("RENSHO_", "DATABASE_"))}
-    return own | {"SSL_CERT_FILE": os.devnull}
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith(("RENSHO_", "DATABASE_"))
+    }
+    return environment | {"SSL_CERT_FILE": os.devnull}
 
 
 def _digest_of_file(path: Path) -> str:
@@ -175,45 +184,47 @@ def _digest_of_file(path: Path) -> str:
 def _concluded(
     digest: str, register: Register | None, steps: list[Step], facts: dict[str, Any], *, is_ours: bool
 ) -> Verdict:
-    """Add the register's step in front and draw the conclusion."""
-    found = register(digest) if register is not None else None
+    """Prepend the register step and derive the verdict."""
+    entry = register(digest) if register is not None else None
     if register is None:
         first = Step(
             StepName.register, Outcome.not_possible, msg("Offline: the association’s register was not asked.")
         )
-    elif found is None:
+    elif entry is None:
         first = Step(
             StepName.register,
             Outcome.failed,
             msg("The association never registered a file with these bytes."),
         )
     else:
-        first = _register_step(found)
-    every = (first, *steps)
+        first = _register_step(entry)
+    all_steps = (first, *steps)
     facts = {**facts, "sha256": digest}
-    if found is not None and not _any_failed(every):
+    if entry is not None and not _any_failed(all_steps):
         return Verdict(
-            _standing(found), every, {**record_facts(found.projection), **facts, "reason": found.end_reason}
+            _standing(entry),
+            all_steps,
+            {**record_facts(entry.projection), **facts, "reason": entry.end_reason},
         )
-    if found is None and all(step.outcome is Outcome.passed for step in steps) and register is None:
-        return Verdict(Finding.genuine, every, facts)
-    # What a file says of itself is no fact where the file is not proved: it may be a forger's text.
+    if entry is None and all(step.outcome is Outcome.passed for step in steps) and register is None:
+        return Verdict(Finding.genuine, all_steps, facts)
+    # The record of an unverified file may be forged, so report its contents only as claims.
     claimed = {key: facts.pop(key) for key in RECORD_FACTS if key in facts}
-    finding = Finding.altered if is_ours and _any_failed(every) else Finding.unknown
-    if claimed.get("draft"):  # whoever wrote that: what says so of itself is no letter
+    finding = Finding.altered if is_ours and _any_failed(all_steps) else Finding.unknown
+    if claimed.get("draft"):  # A file that claims to be a draft is not a letter, regardless of its author.
         finding = Finding.draft
-    return Verdict(finding, every, {**facts, "claimed": claimed})
+    return Verdict(finding, all_steps, {**facts, "claimed": claimed})
 
 
 def _any_failed(steps: Iterable[Step]) -> bool:
     return any(step.outcome is Outcome.failed for step in steps)
 
 
-def _register_step(found: Registered) -> Step:
+def _register_step(entry: Registered) -> Step:
     sentence = msg(
         "The register has exactly this file: %(reference)s, %(edition)s edition.",
-        reference=found.reference,
-        edition=_edition_word(found.edition),
+        reference=entry.reference,
+        edition=_edition_word(entry.edition),
     )
     return Step(StepName.register, Outcome.passed, sentence)
 
@@ -222,25 +233,25 @@ def _edition_word(edition: str) -> LazyMessage:
     return msg("addressee") if edition == "addressee" else msg("public")
 
 
-def _standing(found: Registered) -> Finding:
+def _standing(entry: Registered) -> Finding:
     return {"superseded": Finding.superseded, "withdrawn": Finding.withdrawn}.get(
-        found.state, Finding.genuine
+        entry.state, Finding.genuine
     )
 
 
-# --- the child's side -----------------------------------------------------------------------------
+# --- Subprocess side ---
 
 
 def answer(request: Mapping[str, Any], render: Render) -> dict[str, Any]:
-    """What the child process answers to a request of `verify_in_subprocess`; JSON.
+    """Handle a request from `verify_in_subprocess` and return the JSON response.
 
-    Raises `ValueError` if the file is no longer the one that was asked about.
+    Raise `ValueError` if the file has changed since the request was made.
     """
     with Path(request["path"]).open("rb") as file:
         data = file.read(MAX_BYTES + 1)
     digest = request["digest"] if len(data) > MAX_BYTES else digest_bytes(data)
     if digest != request["digest"]:
         raise ValueError("the file changed while it was being checked")
-    given = (request["certificate_pem"], request["log_vkey"], request["proof_text"])
-    steps, facts, is_ours = file_steps(data, digest, *given, render)
+    credentials = (request["certificate_pem"], request["log_vkey"], request["proof_text"])
+    steps, facts, is_ours = file_steps(data, digest, *credentials, render)
     return {"verdict": as_json(Verdict(Finding.unknown, tuple(steps), facts)), "is_ours": is_ours}
