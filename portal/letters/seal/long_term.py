@@ -1,8 +1,8 @@
-"""A sealed letter with all that its seal is checked with in later years: PAdES B-LTA (ETSI EN 319 142-1).
+"""Create archival copies for long-term validation: PAdES B-LTA (ETSI EN 319 142-1).
 
-Certificates end, and authorities stop answering for them. So what they answer now (OCSP, revocation lists)
-is written behind the letter, and a time stamp over all of it. The letter itself stays, byte for byte: an
-archival copy begins with it. DocMDP "no changes" allows just these additions (ISO 32000-2 §12.8.2.2).
+Certificates expire, and CAs then stop publishing their status. An archival copy therefore appends the current
+revocation data (OCSP responses, CRLs) and a timestamp over the whole file. It starts with the unchanged bytes
+of the letter. DocMDP "no changes" permits exactly these additions (ISO 32000-2 §12.8.2.2).
 """
 
 from __future__ import annotations
@@ -28,19 +28,19 @@ from portal.letters.seal.timestamps import Authority
 
 FIELD: Final = "Archived"
 SECONDS: Final = 10
-"""How long one answer about a certificate may take."""
+"""Timeout for each request about a certificate."""
 
 
-class NotValid(Exception):  # noqa: N818 - it reads as what happened
-    """A certificate of the seal is revoked, or nobody says now that it is not."""
+class NotValid(Exception):  # noqa: N818
+    """A certificate in the seal's chain is revoked, or its status cannot be confirmed."""
 
 
 @dataclass(frozen=True)
 class Archival:
-    """An archival copy: when it was time-stamped, and until when that stamp's certificate is valid (UTC).
+    """An archival copy, its timestamp's time, and the expiry of the timestamp's certificate (UTC).
 
-    *revocation*: whether it holds an answer about the seal's certificate; about a self-made one, nobody
-    gives any.
+    *revocation* is True if it includes the revocation status of the seal's certificate. A self-made
+    certificate has none.
     """
 
     data: bytes
@@ -50,35 +50,35 @@ class Archival:
 
 
 def archival_copy(pdf: bytes, *, authority: Authority) -> Archival:
-    """*pdf*, a sealed letter or an earlier archival copy, with validation data and one time stamp more.
+    """Append validation data and a new timestamp to a sealed letter or an earlier archival copy.
 
-    Whoever reads the letter decides whom to trust; here every chain is followed as far as it is known.
-    Raises `NotValid`, and `portal.letters.seal.timestamps.NoTimestamp`.
+    Each chain is followed as far as it is known; trust is left to the reader. Raise `CertificateStatusError`
+    or `portal.letters.seal.timestamps.TimestampError` on failure.
     """
     return asyncio.run(_archival_copy(pdf, authority))
 
 
 async def _archival_copy(pdf: bytes, authority: Authority) -> Archival:
     reader: Any = PdfFileReader(io.BytesIO(pdf))
-    asking: Any = authority
+    timestamper: Any = authority
     trial = await authority.async_dummy_response("sha256")
-    signed = [one.signed_data for one in reader.embedded_signatures]
+    signed = [signature.signed_data for signature in reader.embedded_signatures]
     signed += extract_tst_data_iter(reader.embedded_signatures[0].signer_info, signed=False)
-    known = [one.chosen for data in (*signed, trial["content"]) for one in data["certificates"]]
+    certificates = [choice.chosen for data in (*signed, trial["content"]) for choice in data["certificates"]]
     backend: Any = AIOHttpFetcherBackend(per_request_timeout=SECONDS)
     try:
         context = ValidationContext(
-            trust_roots=list(_tops(known)),
-            other_certs=known,
+            trust_roots=list(_tops(certificates)),
+            other_certs=certificates,
             fetcher_backend=backend,
             allow_fetching=True,
-            revocation_mode="hard-fail",  # an answer is needed wherever a certificate names who gives it
+            revocation_mode="hard-fail",  # Require a status if the certificate names a source.
         )
         update, paths = Update(io.BytesIO(pdf)), []
-        for one in reader.embedded_signatures:
-            is_stamp = one.sig_object_type == "/DocTimeStamp"
-            paths += await collect_validation_info(one, context, skip_timestamp=is_stamp)
-        paths += [path async for path in asking.validation_paths(context)]
+        for signature in reader.embedded_signatures:
+            is_stamp = signature.sig_object_type == "/DocTimeStamp"
+            paths += await collect_validation_info(signature, context, skip_timestamp=is_stamp)
+        paths += [path async for path in timestamper.validation_paths(context)]
     except (PathError, ValidationError) as error:
         raise NotValid(str(error)) from error
     finally:
@@ -90,17 +90,22 @@ async def _archival_copy(pdf: bytes, authority: Authority) -> Archival:
     data = output.getvalue()
     stamp = PdfFileReader(io.BytesIO(data)).embedded_timestamp_signatures[-1]
     info = stamp.signed_data["encap_content_info"]["content"].parsed
-    own = reader.embedded_signatures[0].signer_cert
+    seal_certificate = reader.embedded_signatures[0].signer_cert
     return Archival(
         data=data,
         stamped_at=info["gen_time"].native,
         stamp_ends=stamp.signer_cert.not_valid_after,
-        revocation=bool(own.ocsp_urls or own.crl_distribution_points),  # then it was asked for and came
+        # In hard-fail mode, a named source means that its status was fetched.
+        revocation=bool(seal_certificate.ocsp_urls or seal_certificate.crl_distribution_points),
     )
 
 
-def _tops(known: Iterable[x509.Certificate]) -> Iterable[x509.Certificate]:
-    """The certificates whose issuer is not known, or that are their own."""
-    known = list(known)
-    names = {one.subject.dump() for one in known}
-    return (one for one in known if one.issuer.dump() == one.subject.dump() or one.issuer.dump() not in names)
+def _tops(certificates: Iterable[x509.Certificate]) -> Iterable[x509.Certificate]:
+    """Return the certificates that are self-issued or whose issuer is unknown."""
+    certificates = list(certificates)
+    names = {cert.subject.dump() for cert in certificates}
+    return (
+        cert
+        for cert in certificates
+        if cert.issuer.dump() == cert.subject.dump() or cert.issuer.dump() not in names
+    )

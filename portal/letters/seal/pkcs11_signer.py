@@ -1,8 +1,8 @@
-"""The seal's key in a PKCS#11 token (a smart card, an HSM): it signs there, and never leaves it.
+"""Sign with a key that stays inside a PKCS#11 token (smart card or HSM).
 
-A session is opened for each signature and closed after it, so that a token which was taken out and put
-back, or a network HSM that was away, needs no new start. After a PIN was refused it is not given again by
-this process: a token locks itself after a few wrong ones.
+Each signature opens and closes its own session, so no restart is needed after a token is reinserted or a
+network HSM comes back. The process never retries a rejected PIN, because a token locks after a few wrong
+attempts.
 """
 
 from __future__ import annotations
@@ -33,16 +33,16 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.signer import BadSealKey, Sealer
 
 MAX_CHAIN: Final = 5
-"""Certificates above the seal's own."""
-_one_session = threading.Lock()  # whoever is signed in to a token is so for the whole process
+"""Maximum number of chain certificates above the seal's."""
+_one_session = threading.Lock()  # A PKCS#11 login applies to the whole process.
 _refused: set[Token] = set()
 
 
 @dataclass(frozen=True)
 class Token:
-    """Where the key is: the maker's library, the user's PIN, the names of token and key.
+    """The location of the key: the vendor's library, the user PIN, and the token and key labels.
 
-    Without a name, there must be just one.
+    A label may be omitted if there is only one candidate.
     """
 
     module: Path
@@ -52,64 +52,67 @@ class Token:
 
 
 def load_token_sealer(token: Token, certificates: Path | None = None) -> Sealer:
-    """The sealer whose key is in *token*. Raises `BadSealKey`.
+    """Load the sealer whose key is in *token*. Raise `SealKeyError` on failure.
 
-    The certificates are those in the token and in the PEM file *certificates*: the seal's own is the one
-    with which a signature made now can be checked (of several, the one that is valid longest).
+    Certificates are read from the token and from the PEM file *certificates*. The seal's certificate is the
+    one that verifies a test signature; if several do, the one that expires last is used.
     """
     with _opened(token) as (session, key):
         key_id = key[Attribute.ID]
-        found = [
-            x509.load_der_x509_certificate(one[Attribute.VALUE])
-            for one in session.get_objects({Attribute.CLASS: ObjectClass.CERTIFICATE})
+        candidates = [
+            x509.load_der_x509_certificate(stored[Attribute.VALUE])
+            for stored in session.get_objects({Attribute.CLASS: ObjectClass.CERTIFICATE})
         ]
-    found += _in_file(certificates)
-    own = _own(token, key_id, found)
-    chain = _above(own, found)
-    signer = _TokenSigner(token, key_id, own, chain)
-    return Sealer(_der(own), tuple(map(_der, chain)), signer, partial(_look, token))
+    candidates += _in_file(certificates)
+    seal_certificate = _own(token, key_id, candidates)
+    chain = _above(seal_certificate, candidates)
+    signer = _TokenSigner(token, key_id, seal_certificate, chain)
+    return Sealer(_der(seal_certificate), tuple(map(_der, chain)), signer, partial(_look, token))
 
 
 class _TokenSigner(Signer):
-    """Signs with the key in the token, which is opened for just that."""
+    """A signer that opens a token session for each signature."""
 
     def __init__(
         self, token: Token, key_id: bytes, own: x509.Certificate, chain: Sequence[x509.Certificate]
     ) -> None:
-        store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # pyHanko is half typed
-        store.register_multiple(asn1_x509.Certificate.load(_der(one)) for one in chain)
+        store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # partly untyped
+        store.register_multiple(asn1_x509.Certificate.load(_der(issuer)) for issuer in chain)
         super().__init__(signing_cert=asn1_x509.Certificate.load(_der(own)), cert_registry=store)
         self._token, self._key_id = token, key_id
 
     async def async_sign_raw(self, data: bytes, digest_algorithm: str, dry_run: bool = False) -> bytes:
         if dry_run:
-            return bytes(512)  # of a key of 4096 bits; a shorter signature is padded
+            return bytes(512)  # The size for a 4096-bit key. Shorter signatures are padded.
         with _opened(self._token) as (session, key):
-            # A token that cannot hash gets the digest to sign.
-            whole = Mechanism.SHA256_RSA_PKCS, Mechanism.ECDSA_SHA256
-            can = whole[key[Attribute.KEY_TYPE] != pkcs11.KeyType.RSA] in session.token.slot.get_mechanisms()
+            # If the token cannot hash, pass it the digest to sign.
+            mechanisms = Mechanism.SHA256_RSA_PKCS, Mechanism.ECDSA_SHA256
+            can_hash = (
+                mechanisms[key[Attribute.KEY_TYPE] != pkcs11.KeyType.RSA]
+                in session.token.slot.get_mechanisms()
+            )
             inner = PKCS11Signer(
                 session,
                 signing_cert=self.signing_cert,
                 key_id=self._key_id,
                 key_label=key[Attribute.LABEL],
-                use_raw_mechanism=not can,
+                use_raw_mechanism=not can_hash,
             )
             return bytes(await inner.async_sign_raw(data, digest_algorithm))
 
 
-# --- the token ------------------------------------------------------------------------------------
+# --- Token access ---
 
 
 def _look(token: Token) -> None:
-    """Raise `BadSealKey` if the key is not there."""
+    """Raise `SealKeyError` if the key is not available."""
     with _opened(token):
         pass
 
 
 @contextmanager
 def _opened(token: Token) -> Iterator[tuple[Any, Any]]:
-    """A session and the private key in it. Raises `BadSealKey`."""
+    """Open a session and yield it with the private key. Raise `SealKeyError` on failure."""
     if token in _refused:
         raise BadSealKey(_WRONG_PIN)
     with _one_session:
@@ -147,13 +150,13 @@ def _chosen(token: Token) -> Any:
             )
         ) from error
     tokens = [slot.get_token() for slot in slots]
-    here = [one for one in tokens if pkcs11.TokenFlag.TOKEN_INITIALIZED in one.flags]
-    return _one(here, token.token, lambda one: str(one.label).strip(), _TOKENS)
+    initialized = [candidate for candidate in tokens if pkcs11.TokenFlag.TOKEN_INITIALIZED in candidate.flags]
+    return _one(initialized, token.token, lambda candidate: str(candidate.label).strip(), _TOKENS)
 
 
 def _key(session: Any, token: Token) -> Any:
     keys = session.get_objects({Attribute.CLASS: ObjectClass.PRIVATE_KEY})
-    return _one(list(keys), token.key, lambda one: str(one[Attribute.LABEL]), _KEYS)
+    return _one(list(keys), token.key, lambda key: str(key[Attribute.LABEL]), _KEYS)
 
 
 _TOKENS: Final = (
@@ -169,24 +172,26 @@ _KEYS: Final = (
         "seal’s."
     ),
 )
-"""What is said where there is none at all, none of the name, and more than one."""
+"""Error messages for three cases: none at all, none with that label, and more than one."""
 
 
-def _one(found: list[Any], name: str, name_of: Callable[[Any], str], said: tuple[LazyMessage, ...]) -> Any:
-    """The one of *name*, or the only one. Raises `BadSealKey`."""
-    fitting = [one for one in found if not name or name_of(one) == name]
-    if len(fitting) == 1:
-        return fitting[0]
-    sentence = said[0] if not found else said[2] if fitting else said[1]
-    names = ", ".join(f"“{name_of(one)}”" for one in (fitting or found))
-    raise BadSealKey(LazyMessage(sentence.msgid, {"name": name, "names": names} if found else {}))
+def _one(
+    candidates: list[Any], name: str, name_of: Callable[[Any], str], messages: tuple[LazyMessage, ...]
+) -> Any:
+    """Return the candidate labelled *name*, or the only candidate. Otherwise raise `SealKeyError`."""
+    matches = [candidate for candidate in candidates if not name or name_of(candidate) == name]
+    if len(matches) == 1:
+        return matches[0]
+    sentence = messages[0] if not candidates else messages[2] if matches else messages[1]
+    names = ", ".join(f"“{name_of(candidate)}”" for candidate in (matches or candidates))
+    raise BadSealKey(LazyMessage(sentence.msgid, {"name": name, "names": names} if candidates else {}))
 
 
 def _reason(error: Exception) -> str:
     return str(error) or type(error).__name__
 
 
-# --- certificates ---------------------------------------------------------------------------------
+# --- Certificates ---
 
 
 def _in_file(path: Path | None) -> list[x509.Certificate]:
@@ -200,15 +205,17 @@ def _in_file(path: Path | None) -> list[x509.Certificate]:
         ) from error
 
 
-def _own(token: Token, key_id: bytes, found: Iterable[x509.Certificate]) -> x509.Certificate:
-    """The certificate of the key, found out by using it: tokens name things in every possible way."""
-    said = b"Rensho looks for this key's certificate: " + os.urandom(16)
-    for one in sorted(found, key=lambda one: one.not_valid_after_utc, reverse=True):
-        if not isinstance(one.public_key(), rsa.RSAPublicKey | ec.EllipticCurvePublicKey):
+def _own(token: Token, key_id: bytes, candidates: Iterable[x509.Certificate]) -> x509.Certificate:
+    """Find the key's certificate by making a test signature, because tokens label objects inconsistently."""
+    challenge = b"Rensho looks for this key's certificate: " + os.urandom(16)
+    for certificate in sorted(
+        candidates, key=lambda certificate: certificate.not_valid_after_utc, reverse=True
+    ):
+        if not isinstance(certificate.public_key(), rsa.RSAPublicKey | ec.EllipticCurvePublicKey):
             continue
-        signer = _TokenSigner(token, key_id, one, ())
-        if _is_signed(said, asyncio.run(signer.async_sign_raw(said, "sha256")), one):
-            return one
+        signer = _TokenSigner(token, key_id, certificate, ())
+        if _is_signed(challenge, asyncio.run(signer.async_sign_raw(challenge, "sha256")), certificate):
+            return certificate
     raise BadSealKey(
         msg(
             "There is no certificate for the key in the seal’s token, neither there nor in a file named by "
@@ -229,11 +236,13 @@ def _is_signed(data: bytes, signature: bytes, certificate: x509.Certificate) -> 
     return True
 
 
-def _above(own: x509.Certificate, found: Sequence[x509.Certificate]) -> list[x509.Certificate]:
-    """The certificates above the seal's own, from its issuer to the last that is known."""
-    chain = [own]
+def _above(
+    seal_certificate: x509.Certificate, candidates: Sequence[x509.Certificate]
+) -> list[x509.Certificate]:
+    """Return the chain from the issuer of the seal's certificate up to the last known certificate."""
+    chain = [seal_certificate]
     while len(chain) <= MAX_CHAIN and chain[-1].issuer != chain[-1].subject:
-        issuer = next((one for one in found if _issued(chain[-1], one)), None)
+        issuer = next((candidate for candidate in candidates if _issued(chain[-1], candidate)), None)
         if issuer is None:
             break
         chain.append(issuer)

@@ -1,10 +1,10 @@
-"""The association's seal on a PDF: PAdES certification signature, nothing may be changed afterwards.
+"""Seal a PDF with a PAdES certification signature that forbids later changes.
 
-The seal is an incremental update: the sealed file begins with the very bytes that were given, and
-the update holds the signature and nothing else (no new metadata), so that a reader can tell the
-letter from its seal. With a time-stamp authority (`portal.letters.seal.timestamps`) it is PAdES B-T, else B-B.
-The signature field is invisible: a visible widget is not possible in a tagged PDF/UA file without
-breaking it. The key is in a PKCS#12 file, or in a token (`portal.letters.seal.pkcs11_signer`).
+The seal is an incremental update. The sealed file starts with the exact input bytes and the update holds only
+the signature (no new metadata), so a verifier can separate the letter from its seal. The level is PAdES B-T
+with a timestamp authority (`portal.letters.seal.timestamps`), otherwise B-B. The signature field is
+invisible, because a visible widget would break a tagged PDF/UA file. The key is in a PKCS#12 file or a
+PKCS#11 token (`portal.letters.seal.pkcs11_signer`).
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ asn1_preload.ready()
 
 FIELD: Final = "Seal"
 SELF_MADE: Final = "SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE"
-"""What the certificate of a self-made CA says in the place where a name stands (64 characters at most)."""
+"""The common name of a self-made seal certificate (at most 64 characters)."""
 
 
-class BadSealKey(Exception):  # noqa: N818 - it reads as what happened
-    """The seal's key or its certificate is missing or cannot be used; says why, and what to do."""
+class BadSealKey(Exception):  # noqa: N818
+    """The seal's key or certificate is missing or unusable. The message explains how to fix it."""
 
     def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
@@ -53,22 +53,22 @@ class BadSealKey(Exception):  # noqa: N818 - it reads as what happened
 
 
 def _nothing() -> None:
-    """A key that is nowhere but in memory is where it was."""
+    """Do nothing: a key held only in memory is always available."""
 
 
 @dataclass(frozen=True)
 class Sealer:
-    """A key that seals, with its certificate and the chain above it."""
+    """A sealing key with its certificate and chain."""
 
     certificate_der: bytes
     chain_der: tuple[bytes, ...]
     signer: Any
-    """pyHanko's signer; nobody else looks inside."""
+    """pyHanko's signer, opaque to other code."""
     look: Callable[[], None] = _nothing
-    """Raises `BadSealKey` if the key is not (any more) where the installation takes it from."""
+    """Availability check. Raises `SealKeyError` if the key is no longer at its configured location."""
 
     def __post_init__(self) -> None:
-        """Read the certificate to its end: asn1crypto does so late, and threads that meet in it fail."""
+        """Parse the whole certificate now, because asn1crypto's lazy parsing is not thread-safe."""
         _ = self.signer.signing_cert.native
 
     @property
@@ -78,22 +78,22 @@ class Sealer:
 
     @property
     def fingerprint(self) -> str:
-        """``sha256:`` of the DER certificate."""
+        """The SHA-256 digest of the DER certificate, prefixed with ``sha256:``."""
         return "sha256:" + hashlib.sha256(self.certificate_der).hexdigest()
 
     @property
     def self_made(self) -> bool:
-        """Whether the certificate is one of `make_self_made_ca`."""
+        """Whether the certificate was created by `make_self_made_ca`."""
         names = self._certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
         return any(name.value == SELF_MADE for name in names)
 
     @property
     def not_after(self) -> datetime:
-        """Until when the certificate is valid (UTC)."""
+        """The certificate's expiry time (UTC)."""
         return self._certificate.not_valid_after_utc
 
     def problem(self, at: datetime) -> LazyMessage | None:
-        """Why nothing can be sealed at *at* (aware); None if it can be."""
+        """Return the reason why the seal cannot be used at *at* (timezone-aware), or None if it can."""
         if at > self.not_after:
             return msg(
                 "The seal’s certificate expired on %(day)s. Whoever runs the portal has to set a new one.",
@@ -106,7 +106,7 @@ class Sealer:
         return None
 
     def pem(self) -> str:
-        """What is published: the seal's certificate first, then the chain."""
+        """Return the published PEM text: the seal's certificate, then its chain."""
         return "".join(
             x509.load_der_x509_certificate(der).public_bytes(serialization.Encoding.PEM).decode()
             for der in (self.certificate_der, *self.chain_der)
@@ -117,14 +117,14 @@ class Sealer:
         return x509.load_der_x509_certificate(self.certificate_der)
 
 
-# --- keys -----------------------------------------------------------------------------------------
+# --- Keys ---
 
 
 def make_self_made_ca(folder: Path, association_name: str, *, passphrase: str, at: datetime) -> Path:
-    """Make ``seal.p12`` and ``seal.pem`` in *folder* and give the path of the first; keep what is there.
+    """Create ``seal.p12`` and ``seal.pem`` in *folder* unless the former exists, and return its path.
 
-    For laptops, demos and rehearsals. The root's own key is thrown away: nobody can ever issue a
-    second certificate under it. RSA 3072 for the seal, because every PDF reader knows it.
+    Intended for local development, demos and rehearsals. The root's private key is discarded, so no second
+    certificate can be issued under it. The seal uses RSA 3072, which every PDF reader supports.
     """
     p12, pem = folder / "seal.p12", folder / "seal.pem"
     if p12.exists():
@@ -136,39 +136,41 @@ def make_self_made_ca(folder: Path, association_name: str, *, passphrase: str, a
     seal = _certificate(
         _subject(association_name, SELF_MADE), seal_key.public_key(), root_name, root_key, at, is_ca=False
     )
-    sealed = pkcs12.serialize_key_and_certificates(
+    encrypted = pkcs12.serialize_key_and_certificates(
         b"seal", seal_key, seal, [root], serialization.BestAvailableEncryption(passphrase.encode())
     )
     try:
         handle = os.open(p12, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    except FileExistsError:  # another process of the same start was first
+    except FileExistsError:  # Another process created it first during startup.
         return p12
     with os.fdopen(handle, "wb") as file:
-        file.write(sealed)
-    pem.write_bytes(b"".join(one.public_bytes(serialization.Encoding.PEM) for one in (seal, root)))
+        file.write(encrypted)
+    pem.write_bytes(
+        b"".join(certificate.public_bytes(serialization.Encoding.PEM) for certificate in (seal, root))
+    )
     return p12
 
 
 def change_passphrase(p12: Path, old: str, new: str) -> None:
-    """Have a self-made key's file open with *new* where it opened with *old*; else leave it alone."""
+    """Re-encrypt a self-made key file with *new*. Do nothing if *old* does not open it."""
     try:
-        found = pkcs12.load_pkcs12(p12.read_bytes(), old.encode())
+        bundle = pkcs12.load_pkcs12(p12.read_bytes(), old.encode())
     except ValueError:
         return
-    assert isinstance(found.key, rsa.RSAPrivateKey)  # as `make_self_made_ca` made it
-    assert found.cert is not None
-    sealed = pkcs12.serialize_key_and_certificates(
+    assert isinstance(bundle.key, rsa.RSAPrivateKey)  # As created by `make_self_made_ca`.
+    assert bundle.cert is not None
+    encrypted = pkcs12.serialize_key_and_certificates(
         b"seal",
-        found.key,
-        found.cert.certificate,
-        [one.certificate for one in found.additional_certs],
+        bundle.key,
+        bundle.cert.certificate,
+        [extra.certificate for extra in bundle.additional_certs],
         serialization.BestAvailableEncryption(new.encode()),
     )
-    write_whole(p12, sealed, 0o600, replace=True)
+    write_whole(p12, encrypted, 0o600, replace=True)
 
 
 def load_sealer(p12: Path, passphrase: str) -> Sealer:
-    """The sealer in a PKCS#12 file. Raises `BadSealKey`."""
+    """Load a sealer from a PKCS#12 file. Raise `SealKeyError` on failure."""
     _require(p12)
     try:
         bundle = pkcs12.load_pkcs12(p12.read_bytes(), passphrase.encode())
@@ -185,14 +187,14 @@ def load_sealer(p12: Path, passphrase: str) -> Sealer:
     if bundle.cert is None or bundle.key is None:
         raise BadSealKey(msg("The seal’s file %(path)s holds no key with its certificate.", path=p12))
     certificate = _der(bundle.cert.certificate)
-    chain = tuple(_der(one.certificate) for one in bundle.additional_certs)
+    chain = tuple(_der(extra.certificate) for extra in bundle.additional_certs)
     return Sealer(certificate, chain, _signer(bundle.key, certificate, chain), partial(_require, p12))
 
 
 class _OpenSigner(SimpleSigner):
-    """Signs with the RSA key that was proved sound when its file was opened.
+    """A signer that reuses the RSA key that was validated when its file was loaded.
 
-    pyHanko would read and prove it anew, twice for each seal, which takes far longer than the rest.
+    pyHanko would reload and revalidate the key twice per seal, which takes far longer than signing.
     """
 
     key: Any
@@ -204,12 +206,12 @@ class _OpenSigner(SimpleSigner):
 
 
 def _signer(key: Any, certificate: bytes, chain: Sequence[bytes]) -> SimpleSigner:
-    """What pyHanko signs with. It could open the file itself: a second time, as long as the first."""
+    """Build pyHanko's signer from a loaded key, to avoid decrypting the PKCS#12 file a second time."""
     plain = key.private_bytes(
         serialization.Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # pyHanko is half typed
-    store.register_multiple(asn1_x509.Certificate.load(one) for one in chain)
+    store: Any = SimpleCertificateStore()  # type: ignore[no-untyped-call]  # partly untyped
+    store.register_multiple(asn1_x509.Certificate.load(der) for der in chain)
     signer = _OpenSigner(
         signing_cert=asn1_x509.Certificate.load(certificate),
         signing_key=asn1_keys.PrivateKeyInfo.load(plain),
@@ -231,7 +233,7 @@ def _der(certificate: x509.Certificate) -> bytes:
 def _subject(association_name: str, common_name: str) -> x509.Name:
     return x509.Name(
         [
-            # RFC 5280 appendix A.1: at most 64 characters each
+            # RFC 5280 appendix A.1: at most 64 characters each.
             x509.NameAttribute(NameOID.ORGANIZATION_NAME, association_name[:64]),
             x509.NameAttribute(NameOID.COMMON_NAME, common_name),
         ]
@@ -276,18 +278,18 @@ def _certificate(
     )
 
 
-# --- sealing --------------------------------------------------------------------------------------
+# --- Sealing ---
 
 
 class Update(IncrementalPdfFileWriter):
-    """An update that leaves the document's metadata as they are: they are part of what is sealed."""
+    """An incremental update that leaves the metadata unchanged, because it is part of what is sealed."""
 
     def _update_meta(self) -> None:
-        """Nothing: by default a new modification date and producer would be written here."""
+        """Do nothing. The base class would write a new modification date and producer."""
 
 
 class _DatedSigner(PdfSigner):
-    """A signer that claims the time it is told, so that letter, log and seal say the same one."""
+    """A signer with a fixed signing time, so that the letter, the log and the seal agree."""
 
     at: datetime
 
@@ -300,10 +302,10 @@ class _DatedSigner(PdfSigner):
 def seal_pdf(
     pdf: bytes, sealer: Sealer, *, reason: str, at: datetime, authority: Authority | None = None
 ) -> bytes:
-    """*pdf* with the seal appended: a certification signature (DocMDP "no changes") over the whole file.
+    """Return *pdf* with a certification signature (DocMDP "no changes") over the whole file appended.
 
-    *at* (aware) is the claimed time of signing. With an *authority* the seal carries its time stamp;
-    raises `portal.letters.seal.timestamps.NoTimestamp` if it does not give one.
+    *at* (timezone-aware) is the claimed signing time. With an *authority*, the seal includes its timestamp;
+    raise `portal.letters.seal.timestamps.TimestampError` if it does not provide one.
     """
     metadata = PdfSignatureMetadata(
         field_name=FIELD,

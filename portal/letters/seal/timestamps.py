@@ -1,7 +1,7 @@
-"""Time-stamp authorities (RFC 3161): asked in order, none of them for long, and none believed blindly.
+"""Client for RFC 3161 timestamp authorities (TSAs), with failover, timeouts and response validation.
 
-A time stamp is the word of a third party that the seal was there at a time. What stands in for one that
-cannot be had is nothing: the letter then says that nobody certified its time.
+A timestamp is a third party's statement that the seal existed at a given time. If none can be obtained there
+is no substitute: the letter then states that its time is not certified.
 """
 
 from __future__ import annotations
@@ -27,28 +27,28 @@ from portal.lib import http_client
 asn1_preload.ready()
 
 SECONDS: Final = 10.0
-"""How long an authority may take for one answer, from the connection to the last byte."""
+"""Timeout for one request, from connecting to the last byte of the response."""
 MAX_BYTES: Final = 64 * 1024
-"""No time stamp with its certificates is larger."""
+"""Maximum response size. No timestamp is larger, including its certificates."""
 _REACH: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
-"""Addresses are the operator's own setting, and what is answered is signed: plain http is usual here."""
+"""The operator configures the URLs and the responses are signed, so plain HTTP is usual and allowed."""
 
 log = logging.getLogger(__name__)
 
 
-class NoTimestamp(Exception):  # noqa: N818 - it reads as what happened
-    """The authority did not answer in time, or with something else than a time stamp of what was sent."""
+class NoTimestamp(Exception):  # noqa: N818
+    """The authority timed out, or did not return a valid timestamp for the request."""
 
 
 class Authority(TimeStamper):
-    """One authority, for pyHanko to ask."""
+    """A timestamp authority, implementing pyHanko's `TimeStamper` interface."""
 
     def __init__(self, url: str, seconds: float = SECONDS) -> None:
-        super().__init__()  # type: ignore[no-untyped-call]  # pyHanko is half typed
+        super().__init__()  # type: ignore[no-untyped-call]  # partly untyped
         self.url, self.seconds = url, seconds
 
     async def async_request_tsa_response(self, req: tsp.TimeStampReq) -> tsp.TimeStampResp:
-        """The answer to a request (RFC 3161 §3.4)."""
+        """Send a timestamp request over HTTP and return the response (RFC 3161 §3.4)."""
         answer = http_client.call(
             "POST",
             self.url,
@@ -63,20 +63,20 @@ class Authority(TimeStamper):
         return tsp.TimeStampResp.load(answer.body, strict=True)
 
     async def async_timestamp(self, message_digest: bytes, md_algorithm: str) -> cms.ContentInfo:
-        """The time stamp of a digest. Raises `NoTimestamp`."""
+        """Return a timestamp token for a digest. Raise `TimestampError` on failure."""
         try:
             token = await super().async_timestamp(message_digest, md_algorithm)
             _check(token, message_digest)
-        except Exception as error:  # what a server answers may break a parser in any way
+        except Exception as error:  # An untrusted response can break the parser in any way.
             raise NoTimestamp(f"{self.url}: {type(error).__name__}: {error}") from error
         return token
 
 
 def _check(token: Any, digest: bytes) -> None:
-    """Raise `ValueError` unless the token is of this digest and signed by the certificate it names.
+    """Raise `ValueError` unless the token covers this digest and is signed by the certificate it names.
 
-    pyHanko compares the nonce only. Whether the certificate is to be trusted is for whoever reads the
-    letter; but one that is not for time stamps (RFC 3161 §2.3) is refused by every reader.
+    pyHanko checks only the nonce. Trust in the certificate is left to the letter's reader, but every reader
+    rejects one that is not issued for timestamping (RFC 3161 §2.3).
     """
     data = token["content"]
     content = data["encap_content_info"]["content"]
@@ -84,21 +84,25 @@ def _check(token: Any, digest: bytes) -> None:
         raise ValueError("the time stamp is of something else")
     (signer,) = data["signer_infos"]
     serial = signer["sid"].chosen["serial_number"].native
-    own = next(one.chosen for one in data["certificates"] if one.chosen.serial_number == serial)
-    usages = x509.load_der_x509_certificate(own.dump()).extensions.get_extension_for_class(
+    certificate = next(
+        choice.chosen for choice in data["certificates"] if choice.chosen.serial_number == serial
+    )
+    usages = x509.load_der_x509_certificate(certificate.dump()).extensions.get_extension_for_class(
         x509.ExtendedKeyUsage
     )
     if ExtendedKeyUsageOID.TIME_STAMPING not in usages.value:
         raise ValueError("the certificate is not one for time stamps")
     actual = hashlib.new(signer["digest_algorithm"]["algorithm"].native, bytes(content)).digest()
-    if not all(validate_sig_integrity(signer, own, expected_content_type="tst_info", actual_digest=actual)):
+    if not all(
+        validate_sig_integrity(signer, certificate, expected_content_type="tst_info", actual_digest=actual)
+    ):
         raise ValueError("the signature of the time stamp is not right")
 
 
 def those_that_answer(urls: Sequence[str], seconds: float = SECONDS) -> Iterator[Authority]:
-    """The authorities among *urls*, in their order, each tried when its turn comes.
+    """Yield the authorities at *urls* that respond, probing each lazily and in order.
 
-    The trial is no extra request: pyHanko sizes the place for the time stamp by it.
+    The probe costs no extra request: pyHanko needs it to size the placeholder for the timestamp.
     """
     for url in urls:
         authority = Authority(url, seconds)
@@ -111,7 +115,7 @@ def those_that_answer(urls: Sequence[str], seconds: float = SECONDS) -> Iterator
 
 
 def stamp(url: str, data: bytes) -> tuple[bytes, datetime]:
-    """The token (DER) of the authority at *url* over *data*, and the time in it. Raises `PortalError`."""
+    """Return a timestamp token (DER) for *data* from *url*, and its time. Raise `PortalError` on failure."""
     try:
         token = asyncio.run(Authority(url).async_timestamp(hashlib.sha256(data).digest(), "sha256"))
     except NoTimestamp as error:
