@@ -1,1 +1,1 @@
-"""Letter and certificate layout."""
+"""PDF layout of the letter and the certificate of approval."""

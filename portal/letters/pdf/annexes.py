@@ -1,4 +1,4 @@
-"""The annexes: the schedule of works and the exhibits."""
+"""Lay out the annexes: the schedule of works and the exhibits."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from portal.lib.pdf.canvas import BLACK, GREY, HAIR, PdfCanvas, sans, serif
 from portal.lib.pdf.pagination import Block, Drawing, NewPage
 from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
 
-# Above this many rows the schedule is read aloud page by page and not cell by cell: a structure
-# element for every cell would make the file several times larger than the words in it.
+# Above this many rows, the schedule is tagged for screen readers by page instead of by cell. A structure
+# element for every cell would make the file several times larger than its text.
 _TAGGED_ROWS = 300
 _PICTURE = (240.0, 135.0)
-"""Room for the picture of an exhibit in points: three stand on a page with their words."""
+"""Maximum size of an exhibit's image in points, so that three fit on a page with their text."""
 
 
 def schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
-    """Annex A: every work of this edition once, under its owners; totals by kind."""
+    """Yield Annex A: the totals by kind, then each work of this edition once, grouped by owners."""
     yield NewPage()
     title = multilingual_label("annex_schedule", letter.languages, "\n")
     yield heading(title, letter.main, bookmark=label("annex_schedule", letter.main))
@@ -32,14 +32,14 @@ def schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[Bl
         return
     file = f"schedule.{letter.file_stem}.csv"
     for language in letter.languages:
-        said = label("schedule_intro", language, works=counted(len(works)), file=file)
-        yield small(said, language, size=9, after=2)
+        intro = label("schedule_intro", language, works=counted(len(works)), file=file)
+        yield small(intro, language, size=9, after=2)
     yield _totals(letter, works)
     yield _table(letter, works)
 
 
 def _totals(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Table:
-    """Works by kind, the most frequent first."""
+    """Build the table of totals by kind, most frequent first."""
     counts: dict[str, int] = {}
     for work in works:
         counts[work.kind] = counts.get(work.kind, 0) + 1
@@ -88,23 +88,31 @@ def _table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Table:
     for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owned)
         spoken = {foreign[name]["language"] if name in foreign else "" for name in english}
-        own = spoken.pop() if len(spoken) == 1 else ""
-        names = [name_in(foreign[name]["names"], own) for name in english] if own else japanese
-        rows.append(Group(_owners(letter, english, names), _count(letter, len(group)), own))
-        rows += [_row(work, kinds[work.kind], own, identified=identified) for work in group]
+        owner_language = spoken.pop() if len(spoken) == 1 else ""
+        names = (
+            [name_in(foreign[name]["names"], owner_language) for name in english]
+            if owner_language
+            else japanese
+        )
+        rows.append(Group(_owners(letter, english, names), _count(letter, len(group)), owner_language))
+        rows += [_row(work, kinds[work.kind], owner_language, identified=identified) for work in group]
     return Table(columns, rows, _look(letter, "cells" if len(works) <= _TAGGED_ROWS else "page"))
 
 
 def _with_own_forms(letter: LayoutContext) -> dict[str, Mapping[str, Any]]:
-    """Members in whose language shared characters have other forms than in Japanese, by English name."""
+    """Return the members whose language uses other glyph forms than Japanese, by English name."""
     named = letter.record["signatories"]["named"] if letter.record["layout"] >= 4 else ()
-    return {name_in(one["names"], "en"): one for one in named if one.get("language") in {"zh", "ko"}}
+    return {
+        name_in(signatory["names"], "en"): signatory
+        for signatory in named
+        if signatory.get("language") in {"zh", "ko"}
+    }
 
 
 def _owners(letter: LayoutContext, english: Sequence[str], japanese: Sequence[str]) -> str:
-    """The owners in both scripts, Japanese first where the letter is Japanese too."""
+    """Format the owners' names in English, preceded by Japanese if the letter has a Japanese text."""
     names = [japanese, english] if "ja" in letter.languages else [english]
-    return "   ".join(dict.fromkeys(BETWEEN.join(each) for each in names if any(each)))
+    return "   ".join(dict.fromkeys(BETWEEN.join(owner_names) for owner_names in names if any(owner_names)))
 
 
 def _count(letter: LayoutContext, n: int) -> str:
@@ -112,28 +120,28 @@ def _count(letter: LayoutContext, n: int) -> str:
     return multilingual_label(key, letter.languages, " / ", n=counted(n))
 
 
-def _row(work: ScheduleRow, what: str, own: str, *, identified: bool) -> Row:
-    """A work and *what* it is; its title is in its owner's *own* language, unless it is the Japanese one."""
+def _row(work: ScheduleRow, kind_label: str, owner_language: str, *, identified: bool) -> Row:
+    """Build a work's row. The title is set in the owner's language unless it is the Japanese title."""
     japanese = "" if work.title_ja == work.title else work.title_ja
     english = "" if work.title_en in {work.title, work.title_ja} else work.title_en
     others = f"{japanese} / {english}" if japanese and english else japanese or english
     year = "" if work.year is None else str(work.year)
-    title = Cell(work.title, own) if own and work.title != work.title_ja else work.title
-    row = (str(work.number), title, others, what, year)
+    title = Cell(work.title, owner_language) if owner_language and work.title != work.title_ja else work.title
+    row = (str(work.number), title, others, kind_label, year)
     return (*row, BETWEEN.join(work.identifiers)) if identified else row
 
 
 def exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[Block | NewPage]:
-    """Annex B: what was observed, when it was captured, and the digest of the file."""
-    shown: Sequence[Mapping[str, Any]] = letter.record.get("exhibits") or []
-    if not shown:
+    """Yield Annex B: each exhibit's description, capture time and file digest."""
+    records: Sequence[Mapping[str, Any]] = letter.record.get("exhibits") or []
+    if not records:
         return
     yield NewPage()
     key = "annex_exhibits" if after_schedule else "annex_exhibits_only"
     yield heading(
         multilingual_label(key, letter.languages, "\n"), letter.main, bookmark=label(key, letter.main)
     )
-    for exhibit in shown:
+    for exhibit in records:
         number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
         yield heading(number, letter.main, level=3, tag="H2")
         for language, text in letter.said(exhibit.get("title")):
@@ -144,7 +152,10 @@ def exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[Block |
         if exhibit.get("captured_at"):
             at = exhibit["captured_at"]
             details.append(
-                " / ".join(label("captured", each, at=instant(at, each)) for each in letter.languages)
+                " / ".join(
+                    label("captured", language_tag, at=instant(at, language_tag))
+                    for language_tag in letter.languages
+                )
             )
         details = [detail for detail in details if detail]
         if exhibit.get("picture"):
@@ -155,7 +166,7 @@ def exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[Block |
 
 
 def _picture(letter: LayoutContext, exhibit: Mapping[str, Any]) -> Drawing:
-    """What the exhibit looks like, in a thin frame."""
+    """Build the exhibit's image with a thin border."""
     wide, high = within(exhibit["picture"], *_PICTURE)
     alternative = str(letter.one(exhibit["title"], letter.main) or "")
     alternative = f"{label('exhibit_picture', letter.main, n=exhibit['number'])}: {alternative}"

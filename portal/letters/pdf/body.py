@@ -1,4 +1,4 @@
-"""The letter's text in one language: letterhead to the clause on which language prevails."""
+"""Lay out the letter's text in one language, from the letterhead to the prevailing-language clause."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _NOTE_INDENT: Final = 11.0
 
 
 def part(letter: LayoutContext, language: str) -> Iterator[Block]:
-    """The complete letter in this language, as blocks."""
+    """Yield the blocks of the complete letter in *language*."""
     yield letterhead(letter, language)
     yield reference_block(letter, language)
     subject = letter.one(letter.record["subject"], language)
@@ -50,7 +50,7 @@ def part(letter: LayoutContext, language: str) -> Iterator[Block]:
 
 
 def _supplement(letter: LayoutContext, language: str) -> Iterator[Text]:
-    """Above the text of a supplement: whose text it is, and how many stand behind it with these members."""
+    """Yield a supplement's preamble: the letter that it joins and the new number of supporters."""
     first, joining = letter.record["supplements"], letter.record["signatories"]["total"]
     day = western(date.fromisoformat(first["date"]), language)
     title = word("supplement", language, reference=first["reference"], date=day)
@@ -61,7 +61,7 @@ def _supplement(letter: LayoutContext, language: str) -> Iterator[Text]:
 
 
 def _text(letter: LayoutContext, language: str) -> Iterator[Block]:
-    """The sections."""
+    """Yield the letter's sections."""
     if "supplements" in letter.record:
         yield from _supplement(letter, language)
     texts = Marked(language)
@@ -72,13 +72,18 @@ def _text(letter: LayoutContext, language: str) -> Iterator[Block]:
 
 
 def translations(letter: LayoutContext) -> Iterator[Block | NewPage]:
-    """Annexes with the text in the languages that do not prevail, where these are no parts of the letter."""
+    """Yield an annex for each non-prevailing language, if the translations are annexed."""
     for number, language in enumerate(letter.languages[1:] if letter.annexed else ()):
         yield NewPage()
         annex = _annex(letter, number)
         titles = [
-            word("annex_translation", each, letter=annex, language=language_word(language, each))
-            for each in letter.languages
+            word(
+                "annex_translation",
+                title_language,
+                letter=annex,
+                language=language_word(language, title_language),
+            )
+            for title_language in letter.languages
         ]
         yield heading("\n".join(titles), letter.main, bookmark=titles[0])
         only = word("translation_only", language, prevailing=language_word(letter.main, language))
@@ -88,22 +93,22 @@ def translations(letter: LayoutContext) -> Iterator[Block | NewPage]:
 
 
 def _annex(letter: LayoutContext, number: int) -> str:
-    """The letter of a translation's annex: after those of the schedule and the exhibits."""
+    """Return the letter that labels a translation's annex. It follows the schedule and the exhibits."""
     return chr(ord("B") + number + bool(letter.record.get("exhibits")))
 
 
 class Marked:
-    """Paragraphs of the letter in one language, their footnotes numbered through all of it."""
+    """Builds paragraphs from marked-up text in one language, numbering footnotes consecutively."""
 
     def __init__(self, language: str) -> None:
         self.language, self._notes = language, 0
 
     def paragraph(self, text: str, **options: Any) -> Text:
-        """A paragraph as the record has it, with its emphasis and footnotes."""
-        found = spans(text)
-        if all(span.kind is SpanKind.words for span in found):
-            return paragraph("".join(span.text for span in found), self.language, **options)
-        pieces = [piece for n, span in enumerate(found) for piece in self._pieces(span, found[:n])]
+        """Build a paragraph from the record's markup, with its emphasis and footnotes."""
+        parsed = spans(text)
+        if all(span.kind is SpanKind.words for span in parsed):
+            return paragraph("".join(span.text for span in parsed), self.language, **options)
+        pieces = [piece for n, span in enumerate(parsed) for piece in self._pieces(span, parsed[:n])]
         words = "".join(piece.text for piece in pieces)
         return paragraph(words, self.language, of=Styled, pieces=pieces, **options)
 
@@ -113,9 +118,9 @@ class Marked:
         elif span.kind is SpanKind.emphasis:
             yield Piece(span.text, emphasis(self.language))
         else:
-            # Numbers are set in the Latin face in any language: the Japanese one has them as wide as a kanji.
+            # Always use the Latin font for the numbers, because they are full-width in the Japanese font.
             if before and before[-1].kind is SpanKind.note:
-                yield Piece(" ", serif("en"))  # so that notes 1 and 2 are not note 12
+                yield Piece(" ", serif("en"))  # Keep notes 1 and 2 from reading as note 12.
             self._notes += 1
             mark = superior(self._notes)
             yield Piece(mark, serif("en"), self._note(mark, span.text))
@@ -144,25 +149,25 @@ def _section(section: Mapping[str, Any], texts: Marked) -> Iterator[Block]:
             yield from _demand(block, texts, items)
         else:
             items = _list()
-            # "We therefore ask:" does not stand alone above an empty foot
+            # Keep an introduction such as "We therefore ask:" on the same page as the first demand.
             leads = following is not None and following["kind"] == "demand"
             yield texts.paragraph(block["text"], keep=leads)
 
 
 def _list() -> Callable[[PdfCanvas], Node]:
-    """Gives every item of one list its element; the list's own is made with the first."""
-    made: list[Node] = []
+    """Return a factory for the structure elements of a list's items. The first call creates the list."""
+    nodes: list[Node] = []
 
     def item(sheet: PdfCanvas) -> Node:
-        if not made:
-            made.append(sheet.tags.root.add("L"))
-        return made[0].add("LI")
+        if not nodes:
+            nodes.append(sheet.tags.root.add("L"))
+        return nodes[0].add("LI")
 
     return item
 
 
 def _demand(block: Mapping[str, Any], texts: Marked, item: Callable[[PdfCanvas], Node]) -> Iterator[Text]:
-    """A numbered demand, its number in the margin of its first line, and its deadline."""
+    """Yield a demand with a hanging number, followed by its deadline."""
     deadline, language = block.get("deadline"), texts.language
     yield texts.paragraph(
         block["text"],
@@ -186,13 +191,13 @@ def _prevails(letter: LayoutContext, language: str) -> Iterator[Text]:
     named = letter.languages[1:] if letter.annexed else letter.languages
     readers = (
         letter.languages if letter.annexed else (language,)
-    )  # who needs the annex is told in its language
+    )  # Readers who need the annex are told in its language.
     for number, reader in enumerate(readers):
-        said = word(
+        clause = word(
             "prevails_alone" if letter.annexed else "prevails",
             reader,
-            languages=word("and", reader).join(language_word(each, reader) for each in named),
+            languages=word("and", reader).join(language_word(tag, reader) for tag in named),
             prevailing=language_word(prevailing, reader),
             letter=_annex(letter, 0),
         )
-        yield small(said, reader, before=0 if number else 10, colour=GREY)
+        yield small(clause, reader, before=0 if number else 10, colour=GREY)

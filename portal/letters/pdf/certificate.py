@@ -1,7 +1,7 @@
-"""The certificate of approval: who approved what, when and how it was counted, for the files.
+"""Render the certificate of approval: who approved what and when, and how the vote was counted.
 
-It is made from the *full* record and names everybody: it stays with the association, and no edition
-of the letter embeds it.
+The certificate is built from the *full* record and names every member. It stays with the association, and no
+edition embeds it.
 """
 
 from __future__ import annotations
@@ -33,19 +33,19 @@ from portal.lib.pdf.text.line_breaks import fitted
 
 _TALLY = ("roll", "approved", "declined", "abstained", "unanswered")
 _WIDTHS, _GUTTER, _SIZE = (26.0, 140.0, WIDTH - 166.0), 7.0, 7.8
-"""Of the table of answers, in points: a digest has room on one line."""
+"""Dimensions of the table of answers, in points, chosen so that a digest fits on one line."""
 _LINES = 14
 
 
 def certificate_pdf(record: Mapping[str, Any], images: Iterable[Image] = ()) -> bytes:
-    """The certificate for a full record (`kind` "full") and its pictures; pure: same record, same bytes.
+    """Render the certificate from a full record and its images. The output is deterministic.
 
-    Raises ValueError for a projection, which does not hold what a certificate says, and for text
-    that cannot be printed (`MissingGlyph`, `UnprintableText`).
+    Raise `ValueError` for a projection, which lacks the required data, and for text that cannot be printed
+    (`MissingGlyph`, `UnprintableText`).
     """
     if record["kind"] != "full":
         raise ValueError("a certificate is made from the full record")
-    letter = LayoutContext(record, {one.digest: one for one in images})
+    letter = LayoutContext(record, {image.digest: image for image in images})
     title = f"{label('certificate', letter.main)} {letter.reference}"
     about = About(
         title=f"{REHEARSAL_STAMP} {title}" if letter.rehearsal else title,
@@ -87,7 +87,7 @@ def _blocks(letter: LayoutContext) -> Iterator[Block]:
 def _letter(letter: LayoutContext) -> Table:
     record, languages = letter.record, letter.languages
     revision = record["revision"]
-    shown = [
+    fields = [
         ("reference", letter.reference),
         ("date", dated(letter.day, letter.main, languages)),
         ("addressee", "\n".join(dict.fromkeys(record["addressee"]["names"].values()))),
@@ -97,36 +97,39 @@ def _letter(letter: LayoutContext) -> Table:
             label("revision_value", letter.main, number=revision["number"], digest=revision["digest"]),
         ),
     ]
-    named = [(multilingual_label(key, languages), value) for key, value in shown]
+    named = [(multilingual_label(key, languages), value) for key, value in fields]
     named += [
-        (multilingual_label("amended", languages, "\n"), f"{_amended(letter, one)}\n{one['reason']}")
-        for one in (record.get("counted") or {}).get("amendments", ())
+        (
+            multilingual_label("amended", languages, "\n"),
+            f"{_amended(letter, amendment)}\n{amendment['reason']}",
+        )
+        for amendment in (record.get("counted") or {}).get("amendments", ())
     ]
     return particulars(letter, "letter", named)
 
 
-def _amended(letter: LayoutContext, one: Mapping[str, str]) -> str:
+def _amended(letter: LayoutContext, amendment: Mapping[str, str]) -> str:
     return label(
         "amended_value",
         letter.main,
-        at=instant(one["at"], letter.main),
-        before=one["before"],
-        until=instant(one["object_until"], letter.main),
+        at=instant(amendment["at"], letter.main),
+        before=amendment["before"],
+        until=instant(amendment["object_until"], letter.main),
     )
 
 
 def _tally(letter: LayoutContext) -> Table:
     quorum, languages = letter.record["quorum"], letter.languages
     tally = quorum["tally"]
-    shown = [(multilingual_label("verdict", languages), _verdict(letter, str(quorum["verdict"])))]
-    shown += [
+    fields = [(multilingual_label("verdict", languages), _verdict(letter, str(quorum["verdict"])))]
+    fields += [
         (multilingual_label(f"tally_{key}", languages), counted(int(tally[key])))
         for key in _TALLY
         if key in tally
     ]
-    # The rule as the data it is: the sentence above is its reading, this is what was counted by.
-    shown.append((multilingual_label("rule", languages), canonical(quorum["rule"]).decode("utf-8")))
-    return particulars(letter, "facts", shown)
+    # Print the raw rule too: the vote was counted by it, and the sentence above only describes it.
+    fields.append((multilingual_label("rule", languages), canonical(quorum["rule"]).decode("utf-8")))
+    return particulars(letter, "facts", fields)
 
 
 def _verdict(letter: LayoutContext, verdict: str) -> str:
@@ -134,22 +137,22 @@ def _verdict(letter: LayoutContext, verdict: str) -> str:
 
 
 def _signoffs(letter: LayoutContext) -> Table:
-    """Those who approved: each company in both scripts with how it may be named, and its evidence."""
+    """Build the table of approvals: each company's names, naming consent and evidence."""
     languages = letter.languages
     rows: list[Row] = []
-    for one in letter.record["signatories"]["named"]:
-        lines = [*dict.fromkeys(one["names"].values())]
-        if one.get("recorded"):
-            lines.append(multilingual_label(f"recorded_{one['recorded']}", languages, "\n"))
-        consent = label("consent", letter.main), label(f"consent_{one['consent']}", letter.main)
-        company = Cell("\n".join(lines), one.get("language") or letter.main)
-        evidence = [*_answers(letter).get(one["member"], {}).get("evidence", ()), consent]
-        rows += _answer(letter, str(one["position"]), company, evidence, one["signoff"])
+    for signatory in letter.record["signatories"]["named"]:
+        lines = [*dict.fromkeys(signatory["names"].values())]
+        if signatory.get("recorded"):
+            lines.append(multilingual_label(f"recorded_{signatory['recorded']}", languages, "\n"))
+        consent = label("consent", letter.main), label(f"consent_{signatory['consent']}", letter.main)
+        company = Cell("\n".join(lines), signatory.get("language") or letter.main)
+        evidence = [*_answers(letter).get(signatory["member"], {}).get("evidence", ()), consent]
+        rows += _answer(letter, str(signatory["position"]), company, evidence, signatory["signoff"])
     return _table(letter, rows)
 
 
 def _others(letter: LayoutContext, others: Mapping[str, Mapping[str, str]]) -> Table:
-    """The rest of the roll, with what each answered; a record that does not say so has the names alone."""
+    """Build the table of the other members on the roll, with their answers if the record has them."""
     answers = _answers(letter)
     rows: list[Row] = []
     for member, names in others.items():
@@ -164,17 +167,17 @@ def _others(letter: LayoutContext, others: Mapping[str, Mapping[str, str]]) -> T
 
 
 def _answers(letter: LayoutContext) -> Mapping[str, Mapping[str, Any]]:
-    found: Mapping[str, Mapping[str, Any]] = (letter.record.get("counted") or {}).get("answers", {})
-    return found
+    answers: Mapping[str, Mapping[str, Any]] = (letter.record.get("counted") or {}).get("answers", {})
+    return answers
 
 
 def _answer(
     letter: LayoutContext, number: str, company: str | Cell, evidence: Iterable[Sequence[str]], digest: str
 ) -> Iterator[Row]:
-    """One row; several where a long reason would make it higher than a page has room for."""
-    said = (label("pair", letter.main, name=name, value=" ".join(value.split())) for name, value in evidence)
-    style, room = sans(letter.main), _WIDTHS[-1] - _GUTTER
-    lines = [*(line for one in said for line in fitted(printable(one), style, _SIZE, room)), digest]
+    """Yield an answer's row, split into several if a long reason would not fit on one page."""
+    pairs = (label("pair", letter.main, name=name, value=" ".join(value.split())) for name, value in evidence)
+    style, width = sans(letter.main), _WIDTHS[-1] - _GUTTER
+    lines = [*(line for pair in pairs for line in fitted(printable(pair), style, _SIZE, width)), digest]
     for start in range(0, len(lines), _LINES):
         yield [*(("", "") if start else (number, company)), "\n".join(lines[start : start + _LINES])]
 
@@ -196,7 +199,7 @@ def _table(letter: LayoutContext, rows: Sequence[Row]) -> Table:
 def _digests(letter: LayoutContext) -> Table:
     record, languages = letter.record, letter.languages
     seal, log = record.get("seal") or {}, record.get("log") or {}
-    shown = [
+    fields = [
         ("full_record", digest_of(dict(record))),
         ("commitment", commitment(record)),
         ("schedule_digest", str(record["schedule"]["digest"])),
@@ -206,7 +209,7 @@ def _digests(letter: LayoutContext) -> Table:
         ("seal_subject", str(seal.get("subject") or "")),
         ("seal_fingerprint", str(seal.get("fingerprint") or "")),
     ]
-    named = [(multilingual_label(key, languages), value) for key, value in shown]
+    named = [(multilingual_label(key, languages), value) for key, value in fields]
     named += [
         (multilingual_label("exhibit", languages, " / ", n=exhibit["number"]), str(exhibit["sha256"]))
         for exhibit in record.get("exhibits") or []

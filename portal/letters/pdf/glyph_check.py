@@ -1,6 +1,6 @@
-"""Names that no typeface of the letter has, found before the letter takes its number. Pure.
+"""Detect names that the letter's fonts cannot print, before a reference is assigned.
 
-Texts are checked when they are typed; a name may be older than that check, or come from an identity provider.
+Text is validated on input, but a name may predate that check or come from an identity provider.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _STYLES: Final[tuple[Literal["serif", "serif-bold", "sans"], ...]] = ("serif", "
 
 
 def unprintable_name(record: Mapping[str, Any]) -> tuple[str, str] | None:
-    """The first name or title in a record that cannot be printed, and the character as ``U+1F3AC``."""
+    """Return the record's first unprintable name or title and its code point (``U+1F3AC``), or None."""
     for text in _texts([record[part] for part in _NAMED]):
         if text.isascii() and text.isprintable():
             continue

@@ -1,8 +1,8 @@
-"""The letter's own words: everything printed on it that is not in its record, in both languages.
+"""Fixed labels and date formats printed on a letter, in English and Japanese.
 
-These are part of the letter and not of the user interface: they are printed in the letter's
-languages whatever the reader's is, and a change of one changes the bytes of every letter. Hence they
-are kept here, versioned with the layout (`record.LAYOUT`), and not in the message catalogue.
+They belong to the letter, not to the user interface: they are printed in the letter's languages regardless of
+the reader's, and changing one changes the bytes of every letter. They are therefore versioned with the layout
+(`portal.letters.record.schema.LAYOUT`) instead of being in the message catalogue.
 """
 
 from __future__ import annotations
@@ -317,9 +317,9 @@ KINDS: Mapping[str, Mapping[str, str]] = {
 
 
 def label(key: str, language: str, /, **values: object) -> str:
-    """The words for `key` in this language (English where it has none), values filled in.
+    """Return the label for *key* in *language*, falling back to English, formatted with *values*.
 
-    Raises KeyError for an unknown key.
+    Raise `KeyError` for an unknown key.
     """
     texts = WORDS[key]
     text = texts.get(language, texts["en"])
@@ -342,27 +342,27 @@ _LANGUAGES: Mapping[str, Mapping[str, str]] = {
 
 
 def language_word(tag: str, language: str) -> str:
-    """What a language of the letter is called in this one; its tag where it has no name here."""
-    known = _LANGUAGES.get(tag.partition("-")[0])
-    return known.get(language, known["en"]) if known else tag
+    """Return the name of the language *tag* in *language*, or the tag itself if it is unknown."""
+    names = _LANGUAGES.get(tag.partition("-")[0])
+    return names.get(language, names["en"]) if names else tag
 
 
 def part_word(language: str) -> str:
-    """The heading of the letter's part in this language, for the outline."""
-    own = language in WORDS["language_part"]
-    return label("language_part", language) if own else f"{language_word(language, 'en')} text"
+    """Return the bookmark title for the part of the letter in *language*."""
+    has_label = language in WORDS["language_part"]
+    return label("language_part", language) if has_label else f"{language_word(language, 'en')} text"
 
 
 def multilingual_label(key: str, languages: Sequence[str], between: str = " / ", /, **values: object) -> str:
-    """The words for `key` in all of the letter's languages, the main one first, said once if equal."""
+    """Join the label for *key* in each of *languages*, in order and without duplicates."""
     texts = [label(key, language, **values) for language in languages]
     return between.join(dict.fromkeys(texts))
 
 
 def kind(name: str, language: str) -> str:
-    """The printed word for a kind of work; an unknown one as it is."""
-    known = KINDS.get(name.lower())
-    return known.get(language, known["en"]) if known else name
+    """Return the label for a kind of work, or *name* itself if it is unknown."""
+    names = KINDS.get(name.lower())
+    return names.get(language, names["en"]) if names else name
 
 
 _MONTHS = (
@@ -373,19 +373,19 @@ _REIWA = date(2019, 5, 1)
 
 
 def western(day: date, language: str) -> str:
-    """The date by the Western calendar: "21 November 2026", "2026年11月21日"."""
+    """Format a Gregorian date: "21 November 2026", "2026年11月21日"."""
     if language == "ja":
         return f"{day.year}年{day.month}月{day.day}日"
     return f"{day.day} {_MONTHS[day.month - 1]} {day.year}"
 
 
 def short_day(day: date, language: str) -> str:
-    """A day without its year, for an axis: "21 Nov", "11月21日"."""
+    """Format a date without the year, for a chart axis: "21 Nov", "11月21日"."""
     return f"{day.month}月{day.day}日" if language == "ja" else f"{day.day} {_MONTHS[day.month - 1][:3]}"
 
 
 def reiwa(day: date) -> str:
-    """The date in the era 令和 (from 1 May 2019), its first year 元年; "" before it."""
+    """Format a date in the Reiwa (令和) era, whose first year is 元年. Return "" before 1 May 2019."""
     if day < _REIWA:
         return ""
     year = day.year - 2018
@@ -393,7 +393,7 @@ def reiwa(day: date) -> str:
 
 
 def dated(day: date, language: str, languages: Sequence[str]) -> str:
-    """The letter's date: Western and, where the letter is Japanese too, by era."""
+    """Format the letter's date, adding the era date if the letter has a Japanese text."""
     era = reiwa(day) if "ja" in languages else ""
     if not era:
         return western(day, language)
@@ -401,7 +401,7 @@ def dated(day: date, language: str, languages: Sequence[str]) -> str:
 
 
 def instant(at: str, language: str) -> str:
-    """An RFC 3339 instant, said in UTC to the minute: "20 November 2026, 03:04 UTC"."""
+    """Format an RFC 3339 time in UTC, to the minute: "20 November 2026, 03:04 UTC"."""
     moment = datetime.fromisoformat(at).astimezone(UTC)
     day = western(moment.date(), language)
     time = f"{moment:%H:%M}"
@@ -409,5 +409,5 @@ def instant(at: str, language: str) -> str:
 
 
 def counted(n: int) -> str:
-    """A number for readers: 2,030."""
+    """Format a number with thousands separators: "2,030"."""
     return f"{n:,}"

@@ -1,7 +1,7 @@
-"""The letter on paper: a pure function of its projection and its schedule.
+"""Render a letter's PDF deterministically from its projection and schedule.
 
-Same projection, same bytes, in any process: no clock, no randomness, no order of a set. The seal is
-added afterwards as an incremental update, so that these bytes stay the beginning of the sealed file.
+The same input gives the same bytes in any process: rendering must not depend on the clock, randomness or set
+order. The seal is added later as an incremental update, so the sealed file starts with these bytes.
 """
 
 from __future__ import annotations
@@ -26,30 +26,30 @@ from portal.lib.pdf.pagination import Block, NewPage, draw, paginate
 
 
 def letter_pdf(projection: Mapping[str, Any], schedule_csv: bytes, pictures: Iterable[Image] = ()) -> bytes:
-    """The unsealed PDF/A-3 of one edition.
+    """Render the unsealed PDF/A-3 of one edition.
 
-    `projection` is a `rensho/letter/1` record as the edition shows it; `schedule_csv` the bytes of
-    `schedule.<edition>.csv`. Both are embedded as they are (the record in canonical form). `pictures` are
-    those that the record names (`portal.letters.record.images`); others are left out.
+    *projection* is the edition's ``rensho/letter/1`` record, and *schedule_csv* is the content of
+    ``schedule.<edition>.csv``. Both are embedded unchanged, the record in canonical form. Of *pictures*, only
+    those that the record refers to (`portal.letters.record.images`) are used.
 
-    Raises `portal.lib.pdf.text.font_fallback.MissingGlyph` or `UnprintableText` (both ValueError, with the string
-    named) for text that cannot be printed, ValueError for a record of another layout, a schedule that
-    `portal.letters.record.schedule` did not write, or a picture that is missing.
+    Raise `portal.lib.pdf.text.font_fallback.MissingGlyph` or `UnprintableText` for text that cannot be
+    printed; both are `ValueError` subclasses that name the string. Raise `ValueError` for an unsupported
+    layout version, a schedule not written by `portal.letters.record.schedule`, or a missing image.
     """
     if projection["layout"] not in range(OLDEST, LAYOUT + 1):
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
-    letter = LayoutContext(projection, {one.digest: one for one in pictures})
+    letter = LayoutContext(projection, {image.digest: image for image in pictures})
     sheet = PdfCanvas(_about(letter), letter.size)
     pages = paginate(_blocks(letter, read_schedule(schedule_csv)), letter.frame)
     draw(sheet, pages, letter.frame, Furniture(letter))
-    del pages  # the rows make room for the file
+    del pages  # Free the rows' memory before building the file.
     for attachment in _attachments(letter, schedule_csv):
         sheet.attach(attachment)
     return sheet.finish()
 
 
 def _blocks(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[Block | NewPage]:
-    """Everything in reading order."""
+    """Yield all blocks in reading order."""
     parts = letter.languages[:1] if letter.annexed else letter.languages
     for number, language in enumerate(parts):
         if number:

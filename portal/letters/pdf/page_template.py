@@ -1,6 +1,6 @@
-"""What all parts of the letter share: measures, styles of paragraph, letterhead, running heads.
+"""The page template shared by all parts of a letter: dimensions, styles, letterhead and headers.
 
-The type area is 43 full-width characters of 10.5 points, so that a line of Japanese fills it.
+The text area is 43 full-width characters of 10.5 points wide, so that a line of Japanese fills it exactly.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ A4 = (595.276, 841.89)
 
 
 def frame_on(size: tuple[float, float]) -> Frame:
-    """The type area on paper of this size (points): the same on any, in its middle."""
+    """Return the text area for a paper size in points. It is centred and always has the same width."""
     margin = (size[0] - WIDTH) / 2
     return Frame(left=margin, right=size[0] - margin, bottom=74, top=size[1] - 84, first_top=size[1] - 60)
 
@@ -39,29 +39,29 @@ def frame_on(size: tuple[float, float]) -> Frame:
 FRAME = frame_on(A4)
 US_LETTER = (612.0, 792.0)
 SIZES: Mapping[str, tuple[float, float]] = {"a4": A4, "letter": US_LETTER}
-"""Paper by the name that a record has for it (ISO 216; ANSI/ASME Y14.1)."""
+"""Paper sizes by the name used in a record (ISO 216; ANSI/ASME Y14.1)."""
 INK: Colour = (0.10, 0.17, 0.30)
 ALARM: Colour = (0.72, 0.07, 0.12)
 PALE: Colour = (0.97, 0.87, 0.87)
 _NAMES = 124.0
-"""Width of the names in a table of particulars."""
+"""Width of the label column in a details table."""
 _LOGO = (104.0, 37.0)
-"""Room for a logo in points, beside a name of one line in two scripts."""
+"""Maximum logo size in points, which fits beside a one-line name in two scripts."""
 
 
 @dataclass(frozen=True)
 class LayoutContext:
-    """The projection with what is asked of it all the time."""
+    """The record being laid out and its images, with accessors for commonly used values."""
 
     record: Mapping[str, Any]
     pictures: Mapping[str, Image] = field(default_factory=dict)
 
     def picture(self, named: Mapping[str, Any]) -> Image:
-        """The picture that a part of the record names. Raises ValueError if it was not handed over."""
-        found = self.pictures.get(named["drawn"])
-        if found is None:
+        """Return the image that a part of the record refers to. Raise `ValueError` if it was not supplied."""
+        image = self.pictures.get(named["drawn"])
+        if image is None:
             raise ValueError(f"the picture {named['drawn'][:16]} is missing")
-        return found
+        return image
 
     @property
     def languages(self) -> tuple[str, ...]:
@@ -69,7 +69,7 @@ class LayoutContext:
 
     @property
     def annexed(self) -> bool:
-        """Whether the text in the other languages stands in an annex, for information."""
+        """Whether the other languages are printed in an annex, for information only."""
         return bool(self.record.get("annexed"))
 
     @property
@@ -78,12 +78,12 @@ class LayoutContext:
 
     @property
     def size(self) -> tuple[float, float]:
-        """Width and height of its paper in points; A4 unless the record says otherwise."""
+        """The paper's width and height in points. The default is A4."""
         return SIZES[self.record.get("paper") or "a4"]
 
     @cached_property
     def frame(self) -> Frame:
-        """Where on the paper the text stands."""
+        """The text area of the page."""
         return frame_on(self.size)
 
     @property
@@ -92,12 +92,12 @@ class LayoutContext:
 
     @property
     def draft(self) -> str | None:
-        """When this draft was made (RFC 3339); None where it is a letter."""
+        """The time when this draft was made (RFC 3339), or None for a letter."""
         return self.record.get("draft")
 
     @property
     def stamps(self) -> tuple[str, ...]:
-        """What every page is stamped with, so that nobody can take it for a letter; mostly nothing."""
+        """The watermarks that mark every page as a rehearsal or draft. Usually empty."""
         rehearsal = (REHEARSAL_STAMP,) if self.rehearsal else ()
         return (*rehearsal, DRAFT_STAMP) if self.draft else rehearsal
 
@@ -119,7 +119,7 @@ class LayoutContext:
         return str(self.record.get("edition") or "draft")
 
     def one(self, by_language: Mapping[str, Any] | None, language: str) -> Any:
-        """The value in this language, else in the main one, else in any; None if there is none."""
+        """Return the value in *language*, falling back to the letter's languages, then any, then None."""
         if not by_language:
             return None
         for candidate in (language, *self.languages, *by_language):
@@ -128,25 +128,28 @@ class LayoutContext:
         return None
 
     def said(self, by_language: Mapping[str, Any] | None) -> list[tuple[str, str]]:
-        """(language, text) in the letter's order, each text once."""
-        seen: dict[str, str] = {}
+        """Return (language, text) pairs in the letter's language order, without duplicate texts."""
+        texts: dict[str, str] = {}
         for language in self.languages:
             text = (by_language or {}).get(language)
-            if text and text not in seen.values():
-                seen[language] = str(text)
-        return list(seen.items())
+            if text and text not in texts.values():
+                texts[language] = str(text)
+        return list(texts.items())
 
 
 def leading(language: str, size: float = SIZE) -> float:
-    """Distance of baselines in points."""
+    """Return the distance between baselines, in points."""
     return LEADING.get(language, LEADING_LATIN) * size / SIZE
 
 
 def paragraph(text: str, language: str, **options: Any) -> Text:
-    """Body text: Japanese justified, Latin ragged right (it is never hyphenated). `of` a class of `Text`."""
+    """Build body text: justified for Japanese, ragged right for Latin, which is never hyphenated.
+
+    The option ``of`` selects a subclass of `Text`.
+    """
     kind: type[Text] = options.pop("of", Text)
     size = options.pop("size", SIZE)
-    given: dict[str, Any] = {
+    settings: dict[str, Any] = {
         "style": serif(language),
         "size": size,
         "leading": leading(language, size),
@@ -154,13 +157,13 @@ def paragraph(text: str, language: str, **options: Any) -> Text:
         "after": 6.5,
         **options,
     }
-    return kind(text, **given)
+    return kind(text, **settings)
 
 
 def heading(text: str, language: str, *, level: int = 1, **options: Any) -> Text:
-    """A heading; kept with what follows."""
+    """Build a heading, which is kept on the same page as the next block."""
     size = {1: 14.0, 2: 11.0, 3: SIZE}[level]
-    given: dict[str, Any] = {
+    settings: dict[str, Any] = {
         "style": serif(language, bold=True),
         "size": size,
         "leading": size * 1.45,
@@ -171,47 +174,47 @@ def heading(text: str, language: str, *, level: int = 1, **options: Any) -> Text
         "whole": True,
         **options,
     }
-    return Text(text, **given)
+    return Text(text, **settings)
 
 
 def small(text: str, language: str, **options: Any) -> Text:
-    """Notes and particulars, in the sans."""
+    """Build small sans-serif text for notes and details."""
     size = options.pop("size", 8.5)
-    given: dict[str, Any] = {
+    settings: dict[str, Any] = {
         "style": sans(language),
         "size": size,
         "leading": size * (1.55 if language == "ja" else 1.42),
         "after": 3.0,
         **options,
     }
-    return Text(text, **given)
+    return Text(text, **settings)
 
 
 def within(named: Mapping[str, Any], width: float, height: float) -> tuple[float, float]:
-    """The size in points at which a picture fills this room without being stretched."""
+    """Return the largest size in points at which an image fits the box without distortion."""
     scale = min(width / named["width"], height / named["height"])
     return named["width"] * scale, named["height"] * scale
 
 
 def letterhead(letter: LayoutContext, language: str) -> Drawing:
-    """Logo, name in this language large, in the others below; address and contact at the right."""
+    """Build the letterhead: logo, name in *language* above the other names, and address on the right."""
     association = letter.record["association"]
     names: Names = association["names"]
-    own = letter.one(names, language)
-    others = [name for name in dict.fromkeys(names.values()) if name != own]
+    primary_name = letter.one(names, language)
+    others = [name for name in dict.fromkeys(names.values()) if name != primary_name]
     address = [*(letter.one(association.get("address"), language) or ()), association.get("contact") or ""]
     logo = association.get("logo")
     wide, high = within(logo, *_LOGO) if logo else (0.0, 0.0)
     beside = wide + 12 if logo else 0.0
     bold, plain, note = serif(language, bold=True), serif(language), sans(language)
-    big = fitted(own, bold, 17, 268 - beside)
+    big = fitted(primary_name, bold, 17, 268 - beside)
     under = [line for name in others for line in fitted(name, plain, 10, 268 - beside)]
     right = [line for part in address if part for line in fitted(part, note, 8.5, 168)]
     height = max(len(big) * 22 + len(under) * 14.5, len(right) * 12, high) + 12
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         if logo:
-            with sheet.marked(sheet.tags.root.add("Figure", language=language, alternative=own)):
+            with sheet.marked(sheet.tags.root.add("Figure", language=language, alternative=primary_name)):
                 sheet.picture(x, top - high, wide, high, letter.picture(logo))
         node = sheet.tags.root.add("P", language=language)
         with sheet.marked(node):
@@ -233,10 +236,10 @@ def letterhead(letter: LayoutContext, language: str) -> Drawing:
 
 
 class Furniture:
-    """What stands on every page: running head from page 2, page number, the stamp of a rehearsal or draft."""
+    """Draws the running header (from page 2), the footer, and any rehearsal or draft watermark."""
 
     def __init__(self, letter: LayoutContext, what: str = "") -> None:
-        """`what` this paper is, at the foot of each page; the edition if it is not said."""
+        """Use *what* as the document's name in the footer. It defaults to the edition's name."""
         self._letter, self._what = letter, what or letter.edition
 
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
@@ -258,9 +261,9 @@ class Furniture:
             sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIR)
 
     def _stamp(self, sheet: PdfCanvas) -> None:
-        """Large and pale across the page, and in words at the head.
+        """Draw a large, pale watermark across the page and a text banner at the top.
 
-        The large one is outlines and no text, so that nothing is mixed into what is copied out.
+        The watermark is drawn as outlines, so that it does not appear in copied text.
         """
         letter, (wide, high) = self._letter, self._letter.size
         style = sans("ja")
@@ -269,8 +272,8 @@ class Furniture:
                 big = filled(serif("ja", bold=True), stamp, 62, wide / 2 + 90 * line, high / 2, 52)
                 sheet.put(f"q {PALE[0]:g} {PALE[1]:g} {PALE[2]:g} rg {big} Q")
         with sheet.artifact("Pagination"):
-            said = multilingual_label("draft" if letter.draft else "rehearsal", letter.languages, "  ")
-            words = "   ".join((*letter.stamps, said))
+            notice = multilingual_label("draft" if letter.draft else "rehearsal", letter.languages, "  ")
+            words = "   ".join((*letter.stamps, notice))
             size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(words) * 8.5 / 1000))
             rgb = f"{ALARM[0]:g} {ALARM[1]:g} {ALARM[2]:g}"
             sheet.put(f"{rgb} RG 0.8 w {letter.frame.left:.2f} {high - 36:.2f} {WIDTH:.2f} 17 re S")
@@ -278,13 +281,13 @@ class Furniture:
 
 
 def _cut_short(text: str, width: float, size: float) -> str:
-    """The text cut to one line of this width in points."""
+    """Truncate the text to one line of *width* points."""
     line = fitted(text, sans("ja"), size, width)[0]
     return line if line == text else line + "…"
 
 
 def reference_block(letter: LayoutContext, language: str) -> Drawing:
-    """Addressee at the left, reference and date at the right; delivery line above the addressee."""
+    """Build the delivery line and addressee on the left, and the reference and date on the right."""
     plain, bold, note = serif(language), serif(language, bold=True), sans(language)
     rows = [(word("reference", language), letter.reference)] if letter.reference else []
     rows.append((word("date", language), dated(letter.day, language, letter.languages)))
@@ -297,8 +300,8 @@ def reference_block(letter: LayoutContext, language: str) -> Drawing:
     ]
     step = leading(language)
     delivery = letter.one(letter.record.get("delivery"), language)
-    said = fitted(str(delivery), note, 8.5, WIDTH - value - label - 12) if delivery else []
-    above = max(len(rows) * step, len(said) * 12.0) + 10
+    delivery_lines = fitted(str(delivery), note, 8.5, WIDTH - value - label - 12) if delivery else []
+    above = max(len(rows) * step, len(delivery_lines) * 12.0) + 10
     height = max(len(lines), 2) * step + above
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
@@ -310,9 +313,9 @@ def reference_block(letter: LayoutContext, language: str) -> Drawing:
                 sheet.words(left + label, y, text, SIZE, style=plain)
                 y -= step
         y = top - 11
-        if said:
+        if delivery_lines:
             with sheet.marked(sheet.tags.root.add("P", language=language)):
-                for line in said:
+                for line in delivery_lines:
                     sheet.words(x, y, line, 8.5, style=note, colour=GREY)
                     y -= 12
         y = top - above - 11
@@ -325,7 +328,7 @@ def reference_block(letter: LayoutContext, language: str) -> Drawing:
 
 
 def addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str, bool]]:
-    """(line, bold?) of the addressee block: name, office, person, address; in Japanese with 御中 or 様."""
+    """Return (line, is_bold) pairs for the name, office, person and address. Japanese adds 御中 or 様."""
     addressee = letter.record["addressee"]
     name, office, person = (
         str(letter.one(addressee.get(key), language) or "") for key in ("names", "office", "person")
@@ -337,12 +340,12 @@ def addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str, boo
 
 
 def particulars(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> Table:
-    """A table of (name, value); rows without a value are left out. `title` is a key of the words."""
+    """Build a table of (name, value) rows, skipping empty values. *title* is a label key."""
     look = Look(sans(letter.main), serif(letter.main, bold=True), size=7.8, leading=10.2, pad=1.8, gutter=6)
     room = (_NAMES - look.gutter) * 1000 / look.size
 
     def label(name: str) -> str:
-        """In two languages on two lines where one is too short for both."""
+        """Split a bilingual label over two lines if it does not fit on one."""
         return name if look.style.width(name.replace("\n", " ")) <= room else name.replace(" / ", "\n")
 
     rows: list[Row] = [[label(name), value] for name, value in shown if value]

@@ -1,4 +1,4 @@
-"""Who stands behind the letter: the named members in the declared order, and the officers."""
+"""Lay out the named members, in the declared order, and the countersigning officers."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ from portal.lib.pdf.tables import Cell, Column, Group, Look, Row, Table
 from portal.lib.pdf.text.line_breaks import fitted
 
 _MANY = 60
-"""Above so many names, more than two pages of them, they are set in the type of the schedule."""
+"""With more names than this (over two pages), the list uses the schedule's smaller font size."""
 _ONE_COLUMN = 24
-"""Above so many members with one name each, they stand in two columns."""
+"""With more members than this, and one name each, the list uses two columns."""
 _ONE_PAGE = 6
-"""So many officers fit on one page, and stand together."""
+"""Up to this many officers fit on one page and are kept together."""
 _STAMP = 62.0
-"""Side of the association's seal in points: 22 mm, as they are cut."""
+"""Side of the association's stamp in points: 22 mm, the size of a physical seal."""
 
 
 def members(letter: LayoutContext) -> Iterator[Block | NewPage]:
-    """The page of names: totals and order said in every language, then the names in both scripts."""
+    """Yield the signatories page: the totals and ordering in each language, then the names."""
     yield NewPage()
     title = multilingual_label("members", letter.languages, "\n")
     yield heading(title, letter.main, bookmark=label("members", letter.main))
@@ -38,7 +38,7 @@ def members(letter: LayoutContext) -> Iterator[Block | NewPage]:
                 yield small(sentence[language], language, after=1, size=9)
     if named:
         yield _table(letter, named)
-    if any(one.get("recorded") for one in named):
+    if any(signatory.get("recorded") for signatory in named):
         for language in letter.languages:
             yield small(label("members_recorded", language), language, after=1, size=9)
     left = total - len(named)
@@ -57,7 +57,7 @@ def _total(named: int, total: int, language: str) -> str:
 
 
 def _table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> Table:
-    """No., legal name in its own script, name in Latin letters (or another of the letter's)."""
+    """Build the table of number, legal name in its own script, and name in Latin or another script."""
     languages = letter.languages
     under = letter.record.get("categories")
     rows: list[Row | Group] = []
@@ -66,11 +66,13 @@ def _table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> Table:
             rows.append(
                 Group(" / ".join(_capital(text) for _, text in letter.said(under[member["category"]])))
             )
-        names, own = member["names"], member.get("language") or letter.main
-        first = letter.one(names, own) or ""
-        second = next((name for key, name in names.items() if key != own and name != first), "")
+        names, member_language = member["names"], member.get("language") or letter.main
+        first = letter.one(names, member_language) or ""
+        second = next((name for key, name in names.items() if key != member_language and name != first), "")
         mark = "*" if member.get("recorded") else ""
-        rows.append((f"{member['position']}{mark}", Cell(str(first), own), Cell(str(second), "en")))
+        rows.append(
+            (f"{member['position']}{mark}", Cell(str(first), member_language), Cell(str(second), "en"))
+        )
     number = 34.0
     half = (WIDTH - number) / 2
     columns = [
@@ -83,7 +85,9 @@ def _table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> Table:
     look = Look(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
     if len(named) > _MANY:
         look = replace(look, size=8.2, leading=10.6, pad=1.7)
-    if letter.record["layout"] >= 4 and all(len(set(one["names"].values())) == 1 for one in named):
+    if letter.record["layout"] >= 4 and all(
+        len(set(signatory["names"].values())) == 1 for signatory in named
+    ):
         across = 2 if len(named) > _ONE_COLUMN else 1
         name = Column(multilingual_label("name", languages), WIDTH / across - columns[0].width)
         columns, rows = [columns[0], name] * across, list(_side_by_side(rows, across))
@@ -91,7 +95,7 @@ def _table(letter: LayoutContext, named: list[Mapping[str, Any]]) -> Table:
 
 
 def _side_by_side(rows: Iterable[Row | Group], across: int) -> Iterator[Row | Group]:
-    """Number and name alone, of so many members in a line; a category begins a new one."""
+    """Rearrange the number and name cells into *across* members per row. A category starts a new row."""
     line: list[str | Cell] = []
     for row in (*rows, None):
         if line and (row is None or isinstance(row, Group) or len(line) == 2 * across):
@@ -109,18 +113,18 @@ def _capital(text: str) -> str:
 
 def _mandate(letter: LayoutContext) -> Iterator[Block]:
     mandate = (letter.record.get("mandate") or {}).get("text") or {}
-    said = letter.said(mandate)
-    if not said:
+    texts = letter.said(mandate)
+    if not texts:
         return
     yield heading(multilingual_label("mandate", letter.languages), letter.main, level=2, before=14)
-    for language, text in said:  # with what follows, so that no officer signs an empty page
+    for language, text in texts:  # Keep with the next block, so that no officer signs an empty page.
         yield paragraph(text, language, size=9.5, after=4, keep=True)
 
 
 def countersignatures(letter: LayoutContext) -> Iterator[Block]:
-    """The officers, each with name, title, time and the digest of the evidence."""
-    given = letter.record.get("countersignatures") or []
-    if not given:
+    """Yield each officer's name, title, signing time and evidence digest."""
+    signatures = letter.record.get("countersignatures") or []
+    if not signatures:
         return
     yield heading(
         multilingual_label("countersigned", letter.languages), letter.main, level=2, before=16, after=6
@@ -129,16 +133,16 @@ def countersignatures(letter: LayoutContext) -> Iterator[Block]:
     if stamp:
         yield _stamp(letter, stamp)
     beside = _STAMP + 12 if stamp else 0.0
-    together = len(given) <= _ONE_PAGE
-    for number, one in enumerate(given, 1):
+    together = len(signatures) <= _ONE_PAGE
+    for number, signature in enumerate(signatures, 1):
         left = beside if number == 1 else 0.0
-        officer = _officer(letter, one, WIDTH - 14 - left, least=left)
-        officer.keep = together and number < len(given)
+        officer = _officer(letter, signature, WIDTH - 14 - left, least=left)
+        officer.keep = together and number < len(signatures)
         yield officer
 
 
 def _stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> Drawing:
-    """The association's seal, at the right of those who sign for it; it takes no height of its own."""
+    """Build the association's stamp, drawn to the right of the officers. It takes no vertical space."""
     wide, high = within(stamp, _STAMP, _STAMP)
     whose = letter.one(letter.record["association"]["names"], letter.main)
     alternative = label("stamp", letter.main, association=whose)
@@ -150,18 +154,21 @@ def _stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> Drawing:
     return Drawing(0.0, paint, keep=True)
 
 
-def _officer(letter: LayoutContext, one: Mapping[str, Any], width: float, *, least: float) -> Drawing:
-    """One officer, in lines of this width and a block of at least this height (points)."""
+def _officer(letter: LayoutContext, signature: Mapping[str, Any], width: float, *, least: float) -> Drawing:
+    """Build one officer's block, *width* points wide and at least *least* points high."""
     main = letter.main
     step = leading(main)
-    names = "  ".join(dict.fromkeys(text for _, text in letter.said(one["names"])))
-    names = names or str(letter.one(one["names"], main))
-    titles = both_texts(letter, one.get("title"))
-    said = [label("countersigned_at", each, at=instant(one["at"], each)) for each in letter.languages]
-    at = " / ".join(said)
+    names = "  ".join(dict.fromkeys(text for _, text in letter.said(signature["names"])))
+    names = names or str(letter.one(signature["names"], main))
+    titles = both_texts(letter, signature.get("title"))
+    times = [
+        label("countersigned_at", language, at=instant(signature["at"], language))
+        for language in letter.languages
+    ]
+    at = " / ".join(times)
     if sans(main).width(at) * 8.0 / 1000 > width:
-        at = "\n".join(said)  # else a date is torn from its time
-    digest = f"{label('evidence_digest', main)}: {one['digest']}" if one.get("digest") else ""
+        at = "\n".join(times)  # Otherwise a line break could separate a date from its time.
+    digest = f"{label('evidence_digest', main)}: {signature['digest']}" if signature.get("digest") else ""
     lines = [(names, serif(main, bold=True), 11.0)]
     lines += [(titles, serif(main), 10.0)] if titles else []
     lines += [(text, sans(main), 8.0) for text in (at, digest) if text]
@@ -182,5 +189,5 @@ def _officer(letter: LayoutContext, one: Mapping[str, Any], width: float, *, lea
 
 
 def both_texts(letter: LayoutContext, by_language: Mapping[str, Any] | None) -> str:
-    """The texts in the letter's languages on one line."""
+    """Join the texts in the letter's languages on one line."""
     return " / ".join(text for _, text in letter.said(by_language))

@@ -1,4 +1,4 @@
-"""The last page, in plain words: what this document proves, what it does not, and how to check it."""
+"""Lay out the last page, which explains what the document proves and how to verify it."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.pagination import Block, Drawing, NewPage, Text, paginate
 from portal.lib.pdf.tables import Table
 
-_CODE = 92.0  # side of the QR code in points: modules of 0.9 mm and more, readable from paper
+_CODE = 92.0  # Side of the QR code in points. Modules of at least 0.9 mm scan from paper.
 _SIZES = (9.0, 8.6, 8.2, 7.8)
-"""Of the type, the largest first: the page is one page, on whatever paper and in however many languages."""
+"""Font sizes to try, largest first, so that the text fits one page for any paper and languages."""
 
 
 def proof(letter: LayoutContext) -> Iterator[Block | NewPage]:
-    """The page as blocks."""
+    """Yield the blocks of the verification page."""
     yield NewPage()
     whole = replace(letter.frame, first_top=letter.frame.top)
     code = _code(letter)
@@ -36,9 +36,9 @@ def _page(letter: LayoutContext, code: Drawing, size: float) -> Iterator[Block]:
     head = heading(title, letter.main, bookmark=label("proof", letter.main), narrow=_CODE + 16)
     yield head
     yield code
-    own = (letter.record.get("seal") or {}).get("self_made")
-    checks = ("check_1", "check_2_self_made" if own else "check_2", "check_3")
-    free = _CODE + 12 - _height(head)  # how far down the code stands beside the text
+    is_self_made = (letter.record.get("seal") or {}).get("self_made")
+    checks = ("check_1", "check_2_self_made" if is_self_made else "check_2", "check_3")
+    free = _CODE + 12 - _height(head)  # The remaining height of the QR code beside the text.
     for language in languages:
         for text in _words(letter, language):
             block = small(text, language, size=size, after=2.5, narrow=_CODE + 16 if free > 0 else 0.0)
@@ -57,12 +57,12 @@ def _page(letter: LayoutContext, code: Drawing, size: float) -> Iterator[Block]:
 
 
 def _height(block: Text) -> float:
-    """What a paragraph takes of the page, in points."""
+    """Return a paragraph's height in points, including the space after it."""
     return sum(block.measure(WIDTH)) + block.after
 
 
 def draft(letter: LayoutContext, made_at: str) -> Iterator[Block | NewPage]:
-    """What a draft has in place of that page. `made_at` is RFC 3339."""
+    """Yield the page that replaces the verification page in a draft. *made_at* is RFC 3339."""
     yield NewPage()
     yield heading(
         multilingual_label("draft_of", letter.languages, "\n"),
@@ -81,7 +81,7 @@ def draft(letter: LayoutContext, made_at: str) -> Iterator[Block | NewPage]:
 
 
 def _words(letter: LayoutContext, language: str) -> list[str]:
-    """What is proved and what is not, by the seal's own facts: nothing is promised that it lacks."""
+    """Return the paragraphs on what is and is not proved, claiming only what this seal provides."""
     association = letter.one(letter.record["association"]["names"], language)
     seal = letter.record.get("seal") or {}
     words = [label("proves", language, association=association), label("proves_not", language)]
@@ -94,7 +94,7 @@ def _words(letter: LayoutContext, language: str) -> list[str]:
 
 
 def _code(letter: LayoutContext) -> Drawing:
-    """The QR code of the verify page's address, at the right of the words."""
+    """Build the QR code for the verification URL, drawn to the right of the text."""
     url = str(letter.record["verify_url"])
     matrix = [list(row) for row in segno.make(url, error="m", micro=False).matrix]
     side = _CODE / len(matrix)
@@ -122,7 +122,7 @@ def _facts(letter: LayoutContext) -> Iterator[Table]:
     if seal.get("self_made"):
         subject += f" ({multilingual_label('seal_self_made', languages)})"
     stamped = "time_third_party" if seal.get("timestamped") else "time_none"
-    shown = [
+    fields = [
         ("reference", letter.reference),
         ("edition", letter.edition),
         ("verify", str(record["verify_url"])),
@@ -138,4 +138,4 @@ def _facts(letter: LayoutContext) -> Iterator[Table]:
         ("seal_fingerprint", str(seal.get("fingerprint") or "")),
         ("seal_time", multilingual_label(stamped, languages)),
     ]
-    yield particulars(letter, "facts", [(multilingual_label(key, languages), value) for key, value in shown])
+    yield particulars(letter, "facts", [(multilingual_label(key, languages), value) for key, value in fields])
