@@ -1,1 +1,1 @@
-"""Reserve, seal, archive."""
+"""Issuing a letter: reserve its reference, seal it and create archival copies."""

@@ -1,4 +1,4 @@
-"""Archival copies of sealed letters: made a day after sealing, and again before a time stamp ends."""
+"""Create archival copies a day after a letter is sealed, and renew them before their timestamps expire."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ from portal.letters.service import archived_subject, latest_copies
 from portal.letters.verification.steps import ARCHIVED
 
 ARCHIVE: Final = "letters.archive"
-"""The kind of job that makes the copies of an issue."""
+"""The job kind that creates an issue's archival copies."""
 AFTER: Final = timedelta(days=1)
-"""By then whoever revokes certificates has said something newer than the seal."""
+"""The delay after sealing, which lets the CA publish revocation data that is newer than the seal."""
 BEFORE: Final = timedelta(days=90)
-"""How long before the end of a copy's last time stamp the next copy is made."""
+"""How long before a copy's latest timestamp expires the next copy is created."""
 
 
 @dataclass(frozen=True)
 class _Begun:
-    """What a copy is made from: an edition's original, and the file that the copy begins with."""
+    """The input for a copy: an edition's original, and the latest file, which the copy extends."""
 
     edition: str
     original: str
@@ -43,33 +43,34 @@ class _Begun:
 
 
 def plan(session: Session, *, issue_id: str, number: int, at: datetime) -> None:
-    """Have the *number*-th copies (from 1) of an issue made at *at*."""
+    """Schedule the creation of an issue's copies with this *number* (from 1) for *at*."""
     queue.add(
         session, ARCHIVE, f"{ARCHIVE}:{issue_id}:{number}", {"issue_id": issue_id, "number": number}, at
     )
 
 
 def archive(act: Actor, *, issue_id: str, number: int, house: Installation) -> None:
-    """Make and register the *number*-th copy of each edition; nothing if that is done.
+    """Create and register the copy with this *number* of each edition.
 
-    Runs outside any transaction until the last step, like sealing. Nothing either where no time-stamp
-    authority is set (any more). Raises `NoTimestamp` and `portal.letters.seal.long_term.NotValid`: tried again.
+    Do nothing if the copies exist or no timestamp authority is configured. As with sealing, only the last
+    step runs in a transaction. Raise `TimestampError` or
+    `portal.letters.seal.long_term.CertificateStatusError` on failure, so that the job is retried.
     """
-    wanted = db.read(_wanted, act, issue_id=issue_id, number=number)
-    if not wanted or not house.settings.tsa_urls:
+    sources = db.read(_wanted, act, issue_id=issue_id, number=number)
+    if not sources or not house.settings.tsa_urls:
         return
     authority = next(those_that_answer(house.settings.tsa_urls), None)
     if authority is None:
         raise NoTimestamp("no time-stamp authority answers")
     copies: list[tuple[_Begun, Archival, str]] = []
-    for one in wanted:
-        made = archival_copy(house.files.get(one.latest), authority=authority)
-        copies.append((one, made, house.files.put(made.data)))
+    for source in sources:
+        copy = archival_copy(house.files.get(source.latest), authority=authority)
+        copies.append((source, copy, house.files.put(copy.data)))
     db.run(_register, act, issue_id=issue_id, number=number, copies=copies)
 
 
 def _wanted(session: Session, _act: Actor, *, issue_id: str, number: int) -> list[_Begun]:
-    """What the copies of this number are made from; nothing if they are there."""
+    """Return the inputs for the copies with this number, or an empty list if they already exist."""
     latest = latest_copies(session, issue_id)
     if any(copy.number >= number for copy in latest.values()):
         return []
@@ -92,35 +93,35 @@ def _register(
 ) -> None:
     issue = db.lock(session, Issue, issue_id)
     if not _wanted(session, act, issue_id=issue_id, number=number):
-        return  # another worker was first; the files stored here are orphans and say nothing
-    told: dict[str, Mapping[str, Any]] = {}
-    for one, made, digest in copies:
+        return  # Another worker won the race. The files stored by this one are harmless orphans.
+    editions: dict[str, Mapping[str, Any]] = {}
+    for source, copy, digest in copies:
         session.add(
             ArchivalCopy(
                 issue_id=issue_id,
-                edition=one.edition,
+                edition=source.edition,
                 number=number,
                 file_digest=digest,
-                size=len(made.data),
-                stamped_at=made.stamped_at,
-                revocation=made.revocation,
+                size=len(copy.data),
+                stamped_at=copy.stamped_at,
+                revocation=copy.revocation,
                 registered_at=act.at,
             )
         )
-        told[one.edition] = {
+        editions[source.edition] = {
             "file": digest,
-            "original": one.original,
-            "size": one.size,
-            "projection": one.projection_digest,
-            "schedule": one.schedule_digest,
+            "original": source.original,
+            "size": source.size,
+            "projection": source.projection_digest,
+            "schedule": source.schedule_digest,
         }
     payload = {
         "reference": issue.reference,
         "rehearsal": issue.record["rehearsal"],
         "revision": issue.record["revision"]["digest"],
         "commitment": commitment(issue.record),
-        "editions": told,
+        "editions": editions,
     }
     log.append(session, act, ARCHIVED, archived_subject(issue_id, number), payload)
-    ends = min(made.stamp_ends for _, made, _ in copies)
+    ends = min(copy.stamp_ends for _, copy, _ in copies)
     plan(session, issue_id=issue.id, number=number + 1, at=max(ends - BEFORE, act.at + AFTER))

@@ -1,8 +1,8 @@
-"""Issuing a letter, exactly once (DESIGN §3.4).
+"""Issue a letter exactly once (invariant 4).
 
-*Reserve* is one transaction: lock the round, count again, freeze the record, take the number.
-*Seal* renders, signs and stores both editions and registers them in a second transaction; it may be
-repeated by any number of workers, and only the first result is registered.
+*Reserving* is one transaction: it locks the round, recounts, freezes the record and assigns the reference.
+*Sealing* renders, signs and stores both editions, then registers them in a second transaction. It is
+idempotent: any number of workers may repeat it, and only the first result is registered.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, Step
 
 SEAL: Final = "letters.seal"
-"""The kind of job that seals a reserved issue."""
+"""The job kind that seals a reserved issue."""
 _SIGNING: Final = Step(msg("Sign it, and have the time certified"), 2)
 SEALING: Final = (
     Step(msg("Set the addressee edition"), 3),
@@ -57,27 +57,27 @@ SEALING: Final = (
     _SIGNING,
     Step(msg("Register both editions in the log")),
 )
-"""Its steps: two for each edition in turn, then the last."""
+"""The progress steps of sealing: two for each edition, then registration."""
 
 
-# --- reserve --------------------------------------------------------------------------------------
+# --- Reserving ---
 
 
 def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation) -> IssueView:
-    """Freeze the carried, countersigned letter under a new reference number; sealing follows by a job.
+    """Freeze a carried, countersigned letter under a new reference and enqueue the job that seals it.
 
-    The same call again gives the same issue. Raises `Conflict` where the round does not hold (any
-    more): not carried, quorum broken by a withdrawal, a countersignature missing.
+    This is idempotent: a repeated call returns the same issue. Raise `Conflict` if the round was not carried,
+    a withdrawal broke the quorum, or a countersignature is missing.
     """
     require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
     frozen = closing.freeze_for_issue(session, act, letter_id=letter_id)
     existing = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()
     if existing is not None:
-        if existing.state == IssueState.reserved:  # asked for again: seal at once, not after a long delay
+        if existing.state == IssueState.reserved:  # A repeated request retries sealing without the backoff.
             queue.requeue(session, SEAL, seal_key(existing.id), {"issue_id": existing.id}, act.at)
         return view_of(session, existing)
     if (problem := house.sealer.problem(act.at)) is not None:
-        raise Conflict(problem)  # before a number is taken that nothing would follow
+        raise Conflict(problem)  # Fail before assigning a reference that could not be sealed.
     issue_id = new_id()
     reference = _next_reference(session, act, house)
     full, listed = record_of(session, act, frozen, reference, house)
@@ -98,7 +98,7 @@ def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation
         reference=reference,
         state=IssueState.reserved,
         record=full,
-        works=[work_json(one) for one in listed],
+        works=[work_json(work) for work in listed],
         reserved_at=act.at,
         reserved_by=act.person_id,
     )
@@ -126,7 +126,7 @@ def reserve(session: Session, act: Actor, *, letter_id: str, house: Installation
 
 @dataclass(frozen=True)
 class Preview:
-    """What issuing now would give: how many approve, and how many each edition names."""
+    """The number of approvals, and of members that each edition would name, if the letter were issued now."""
 
     subject: Mapping[str, str]
     approved: int
@@ -136,27 +136,27 @@ class Preview:
 
 
 def preview(session: Session, act: Actor, *, letter_id: str) -> Preview:
-    """The figures shown before a letter is issued. Raises `Conflict` where no round carries it."""
+    """Return the counts shown before issuing. Raise `Conflict` if no round has carried the letter."""
     require_permission(act, Permission.letter_issue, to_look=True)
     drafting.letter_of(session, letter_id)
     round_ = tally.carried_round(session, letter_id)
     if round_ is None:
         raise Conflict(msg("The letter is not carried by a vote, or the officers sent it back."))
-    stand = tally.current_signoffs(session, round_.id, act.at)
-    counted = tally.signed(round_.rule, stand)
-    naming_ = [naming_of(one) for one in counted]
+    signoffs = tally.current_signoffs(session, round_.id, act.at)
+    counted = tally.signed(round_.rule, signoffs)
+    consents = [naming_of(signoff) for signoff in counted]
     part = round_.countersigning
     return Preview(
         subject=round_.subject,
         approved=len(counted),
-        addressee=sum(one in records.SHOWN[records.Edition.addressee] for one in naming_),
-        public=sum(one in records.SHOWN[records.Edition.public] for one in naming_),
+        addressee=sum(consent in records.SHOWN[records.Edition.addressee] for consent in consents),
+        public=sum(consent in records.SHOWN[records.Edition.public] for consent in consents),
         countersignatures=len(part.signatures) if part else 0,
     )
 
 
 def _next_reference(session: Session, act: Actor, house: Installation) -> str:
-    """The next number of the year, gap-free: the counter's row is locked until the commit."""
+    """Assign the year's next reference. The counter stays locked until commit, so there are no gaps."""
     year = act.at.astimezone(ZoneInfo(house.settings.timezone)).year
     session.execute(db.insert(session, LetterNumber).values(year=year, last=0).on_conflict_do_nothing())
     counter = db.lock(session, LetterNumber, year)
@@ -165,19 +165,19 @@ def _next_reference(session: Session, act: Actor, house: Installation) -> str:
     return f"{code}-{'R-' if house.settings.rehearsal else ''}{year}-{counter.last:04d}"
 
 
-# --- seal -----------------------------------------------------------------------------------------
+# --- Sealing ---
 
 
 def seal_key(issue_id: str) -> str:
-    """The key of the job that seals an issue, and of the errands that show how it goes."""
+    """Return the key shared by an issue's seal job and the tasks that report its progress."""
     return f"{SEAL}:{issue_id}"
 
 
 def seal(act: Actor, *, issue_id: str, house: Installation) -> None:
-    """Render, sign, store and register both editions of a reserved issue; nothing if that is done.
+    """Render, sign, store and register both editions of a reserved issue. Do nothing if it is sealed.
 
-    Runs outside any transaction until the last step; a crash anywhere before it leaves the issue
-    *reserved*, and the job is tried again. Raises `BadSealKey` where the key cannot seal now.
+    Only the last step runs in a transaction. A crash before it leaves the issue *reserved*, and the job is
+    retried. Raise `SealKeyError` if the key is currently unusable.
     """
     full, listed, state = db.read(_reserved, act, issue_id=issue_id)
     if state != IssueState.reserved:
@@ -197,9 +197,10 @@ def _stamped_alike(
     house: Installation,
     progress: Any,
 ) -> list[tuple[EditionView, Mapping[str, Any]]]:
-    """Both editions with a time stamp of the first authority that gives one for each; else both without.
+    """Seal both editions with the first authority that timestamps both, or else without timestamps.
 
-    The letter says in print which it is. So one that falls silent in between means: print both again.
+    The letter prints whether it is timestamped, so both editions are rendered again if an authority fails
+    partway.
     """
     for authority in those_that_answer(house.settings.tsa_urls):
         try:
@@ -217,12 +218,12 @@ def _editions(
     progress: Any,
     authority: Authority | None,
 ) -> list[tuple[EditionView, Mapping[str, Any]]]:
-    """Both editions rendered, sealed and stored, each with its projection."""
+    """Render, seal and store both editions, and return each with its projection."""
     sealed: list[tuple[EditionView, Mapping[str, Any]]] = []
     for number, edition in enumerate(records.Edition):
         progress.step(2 * number)
         projection, schedule = records.project(full, edition, listed)
-        # As it is sealed and logged now: the keys may have been changed since the number was taken.
+        # Use the current keys, which may have been rotated since the issue was reserved.
         projection["seal"] = {**house.seal_facts(), "timestamped": authority is not None}
         projection["log"] = house.log_facts()
         unsealed = letter_pdf(projection, schedule, images.fetched(projection, house.files.get))
@@ -250,8 +251,10 @@ def _reserved(
 
 
 def _reason(full: Mapping[str, Any], edition: records.Edition) -> str:
-    """The signature's reason, for viewers that show it: what was sealed and who countersigned."""
-    officers = ", ".join(next(iter(one["names"].values()), "") for one in full["countersignatures"])
+    """Return the reason shown by PDF viewers: what was sealed and who countersigned it."""
+    officers = ", ".join(
+        next(iter(signature["names"].values()), "") for signature in full["countersignatures"]
+    )
     text = f"{full['reference']}, {edition.value} edition; countersigned by {officers}"
     return f"REHEARSAL 予行 – not a letter. {text}" if full["rehearsal"] else text
 
@@ -266,9 +269,9 @@ def _register(
 ) -> None:
     issue = db.lock(session, Issue, issue_id)
     if issue.state != IssueState.reserved:
-        return  # another worker was first; the files stored here are orphans and say nothing
-    what = msg("The letter %(reference)s", reference=issue.reference)
-    issue.state = transition(TRANSITIONS, issue.state, IssueState.sealed, what)
+        return  # Another worker won the race. The files stored by this one are harmless orphans.
+    description = msg("The letter %(reference)s", reference=issue.reference)
+    issue.state = transition(TRANSITIONS, issue.state, IssueState.sealed, description)
     issue.sealed_at = act.at
     for view, projection in sealed:
         session.add(
@@ -310,8 +313,10 @@ def _register(
 
 
 def _announce(session: Session, act: Actor, issue: Issue) -> None:
-    """Tell every person of the members on the roll, and of the association, that the letter is there."""
-    companies = members.live_seats_of(session, (one.member_id for one in tally.roll(session, issue.round_id)))
+    """Email the association's users, and those of the members on the roll, that the letter is issued."""
+    companies = members.live_seats_of(
+        session, (line.member_id for line in tally.roll(session, issue.round_id))
+    )
     for seat in chain(members.live_seats(session, None), *companies.values()):
         outbox.add(
             session,

@@ -1,4 +1,4 @@
-"""From the frozen round to the record: what a letter is made of when it gets its number."""
+"""Build a letter's record from a frozen round when its reference is assigned."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from portal.works import service as works
 def record_of(
     session: Session, act: Actor, frozen: Frozen, reference: str | None, house: Installation
 ) -> tuple[dict[str, Any], list[records.ScheduledWork]]:
-    """The full record of a frozen round, and the works it lists. Without a reference it is a draft's.
+    """Return the full record of a frozen round and its works. Without a reference, build a draft.
 
-    Raises `Conflict` where a typed text names a company that an edition must not show; in a draft it may,
-    while not everybody has answered.
+    Raise `Conflict` if the text names a company that an edition must not show. Drafts are exempt, because not
+    every member may have answered yet.
     """
-    by_member = {one.member_id: one for one in frozen.signoffs}
+    by_member = {signoff.member_id: signoff for signoff in frozen.signoffs}
     lines = names.ordered(
         [line for line in frozen.roll if line.member_id in by_member], frozen.frame["order"]
     )
@@ -64,22 +64,29 @@ def record_of(
 
 
 def naming_of(act: SignoffView) -> records.Consent:
-    """How the member agreed to be named; unnamed where nothing was said."""
+    """Return the member's consent to be named, defaulting to ``unnamed``."""
     return records.Consent(act.consents.naming.value) if act.consents else records.Consent.unnamed
 
 
 def _works(session: Session, frozen: Frozen, order: list[str]) -> list[records.ScheduledWork]:
-    """The works of the approving members' frozen submissions, co-owned ones once, owners in letter order."""
+    """Return the works in the approving members' frozen submissions.
+
+    A co-owned work appears once, with its owners in the letter's order.
+    """
     listing = {
-        one.member_id: records.Consent(one.consents.listing.value) for one in frozen.signoffs if one.consents
+        signoff.member_id: records.Consent(signoff.consents.listing.value)
+        for signoff in frozen.signoffs
+        if signoff.consents
     }
-    place = {member_id: position for position, member_id in enumerate(order)}
-    # What each member signed for, which may be newer than what stood on the roll when the round opened.
-    signed = {one.member_id: one.submission_id for one in frozen.signoffs}
-    submissions = {member_id: found for member_id in order if (found := signed.get(member_id))}
+    positions = {member_id: position for position, member_id in enumerate(order)}
+    # Use the submission that each member signed, which may be newer than the one on the roll.
+    signed = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
+    submissions = {
+        member_id: submission_id for member_id in order if (submission_id := signed.get(member_id))
+    }
     listed: list[records.ScheduledWork] = []
     for row in works.schedule(session, frozen.campaign_id, submissions):
-        owners = tuple(sorted(row.owners, key=place.__getitem__))
+        owners = tuple(sorted(row.owners, key=positions.__getitem__))
         consents = [records.Consent(row.consent), *(listing[owner] for owner in owners)]
         listed.append(
             records.ScheduledWork(
@@ -92,15 +99,15 @@ def _works(session: Session, frozen: Frozen, order: list[str]) -> list[records.S
                 consent=max(consents, key=_NARROWNESS.index),
             )
         )
-    # Within an owner in the order of his list; owners in the order of the letter.
-    return sorted(listed, key=lambda work: place[work.owners[0]])
+    # Owners follow the letter's order, and each owner's works follow the order of its list.
+    return sorted(listed, key=lambda work: positions[work.owners[0]])
 
 
 _NARROWNESS: Final = (records.Consent.public, records.Consent.addressee, records.Consent.withheld)
 
 
 def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installation) -> records.Letter:
-    """The letter from what everybody signed: the text, and the frame as it stood when the round opened."""
+    """Build the letter from the signed text and the cover data frozen when the round opened."""
     document, frame = frozen.document, frozen.frame
     languages = tuple(document.languages)
     order = names.rule_sentence(frame["order"])
@@ -130,21 +137,24 @@ def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installati
         verify_url=f"{house.settings.base_url}/verify/{reference}" if reference else "",
         exhibits=tuple(
             records.Exhibit(
-                title=one["title"],
-                captured_at=one["captured_at"],
-                sha256=one["sha256"],
-                url=one["url"],
-                note=one["note"],
-                number=one["number"],
-                picture=one.get("picture"),
+                title=exhibit["title"],
+                captured_at=exhibit["captured_at"],
+                sha256=exhibit["sha256"],
+                url=exhibit["url"],
+                note=exhibit["note"],
+                number=exhibit["number"],
+                picture=exhibit.get("picture"),
             )
-            for one in frame["exhibits"]
+            for exhibit in frame["exhibits"]
         ),
         countersignatures=tuple(
             records.Countersignature(
-                names=one.names, title=one.title, at=one.at.strftime("%Y-%m-%dT%H:%M:%SZ"), digest=one.digest
+                names=signature.names,
+                title=signature.title,
+                at=signature.at.strftime("%Y-%m-%dT%H:%M:%SZ"),
+                digest=signature.digest,
             )
-            for one in frozen.countersignatures
+            for signature in frozen.countersignatures
         ),
         coalition=frame.get("coalition"),
         paper=frame.get("paper") or "a4",
@@ -153,7 +163,7 @@ def _letter(act: Actor, frozen: Frozen, reference: str | None, house: Installati
 
 
 def refuse_hidden_names(full: Mapping[str, Any]) -> None:
-    """Raise `Conflict` where a typed text names a company that an edition must not show."""
+    """Raise `Conflict` if the text names a company that an edition must not show."""
     for edition in records.Edition:
         mentions = records.hidden_mentions(full, edition)
         if mentions:
@@ -168,7 +178,7 @@ def refuse_hidden_names(full: Mapping[str, Any]) -> None:
 
 
 def work_json(work: records.ScheduledWork) -> dict[str, Any]:
-    """A work as frozen with the issue; `work_of` reads it back."""
+    """Serialize a work for storage with the issue."""
     return {
         "owners": list(work.owners),
         "title": work.title,
@@ -181,7 +191,7 @@ def work_json(work: records.ScheduledWork) -> dict[str, Any]:
 
 
 def work_of(value: Mapping[str, Any]) -> records.ScheduledWork:
-    """The work that `work_json` wrote."""
+    """Load a work written by `serialize_scheduled_work`."""
     return records.ScheduledWork(
         owners=tuple(value["owners"]),
         title=value["title"],

@@ -1,7 +1,7 @@
-"""What a round counted, for the full record: conditions, answers, works, and the way there.
+"""Summarize a round for the full record: quorum conditions, answers, works and timeline.
 
-The certificate draws its pictures from it. No projection has it: when somebody answered, and how a
-category of two members stands, is nobody's business outside the association.
+The certificate's charts are drawn from this summary. No projection includes it, because answer times and the
+counts of small categories are confidential to the association.
 """
 
 from __future__ import annotations
@@ -30,31 +30,33 @@ from portal.works.stats import of_submissions
 def counted(
     session: Session, act: Actor, frozen: Frozen, listed: Iterable[ScheduledWork], languages: Sequence[str]
 ) -> dict[str, Any]:
-    """The record's ``counted``; its parts are described at the functions that make them.
+    """Build the record's ``counted`` section. Each part is documented on the function that builds it.
 
-    ``opened_at`` and ``deadline`` in RFC 3339, UTC; ``needed`` is the plain count that the rule asks for,
-    or null.
+    ``opened_at`` and ``deadline`` are RFC 3339 in UTC. ``needed`` is the plain number of approvals that the
+    rule requires, or null.
     """
     round_ = signoffs.round_by_id(session, frozen.round_id)
     conditions = frozen.verdict.conditions
-    stand = tally.current_signoffs(session, frozen.round_id, act.at)
+    answers = tally.current_signoffs(session, frozen.round_id, act.at)
     return {
         "opened_at": _instant(round_.opened_at),
         "deadline": _instant(round_.deadline),
-        "needed": next((one.need for one in conditions if one.kind in {"count", "share"}), None),
+        "needed": next(
+            (condition.need for condition in conditions if condition.kind in {"count", "share"}), None
+        ),
         "conditions": conditions_of(conditions, languages),
-        "categories": categories_of(frozen.roll, stand),
+        "categories": categories_of(frozen.roll, answers),
         "approvals": approvals_of(tally.course(session, frozen.round_id, act.at)),
         "works": works_of(listed),
         "amendments": amendments_of(round_.amendments),
-        "answers": {member: answer_of(one, languages[0]) for member, one in stand.items()},
+        "answers": {member: answer_of(signoff, languages[0]) for member, signoff in answers.items()},
         "territories": _territories(session, frozen),
         **_course(session, act, frozen.campaign_id, languages),
     }
 
 
 def answer_of(one: SignoffView, language: str) -> dict[str, Any]:
-    """A standing answer: its ``digest``, and its ``evidence`` as its receipt says it, in pairs of words."""
+    """Return a current answer's ``digest``, and its ``evidence`` as the receipt's (label, value) pairs."""
     receipt = {"act": one.act}
     lines = [*labels.placed(receipt, language), *labels.verified(receipt, language)]
     if one.reservation is not None:
@@ -66,84 +68,93 @@ def answer_of(one: SignoffView, language: str) -> dict[str, Any]:
 
 
 def _territories(session: Session, frozen: Frozen) -> dict[str, Any]:
-    """Of the signatories, by ISO 3166-1 code: ``works`` claimed there, ``members`` based there."""
-    found = of_submissions(session, [one.submission_id for one in frozen.signoffs if one.submission_id])
-    signed = {one.member_id for one in frozen.signoffs}
+    """Count signatories' ``works`` claimed in, and ``members`` based in, each ISO 3166-1 territory."""
+    stats = of_submissions(
+        session, [signoff.submission_id for signoff in frozen.signoffs if signoff.submission_id]
+    )
+    signed = {signoff.member_id for signoff in frozen.signoffs}
     based = Counter(line.country for line in frozen.roll if line.country and line.member_id in signed)
-    return {"works": dict(found.territories), "worldwide": found.worldwide, "members": dict(based)}
+    return {"works": dict(stats.territories), "worldwide": stats.worldwide, "members": dict(based)}
 
 
 def _course(session: Session, act: Actor, campaign_id: str, languages: Sequence[str]) -> dict[str, Any]:
-    """The campaign's ``stages`` (``at`` null: not reached) and ``timeline``, with ``words`` by language."""
+    """Return the campaign's ``stages`` and ``timeline``, with their labels by language in ``words``.
+
+    ``at`` is null for a stage that has not been reached.
+    """
     campaign = campaigns.get(session, act, campaign_id)
     reached = {stage: _instant(at) for stage, at in timeline.reached(session, act, campaign).items()}
     rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
-    happened = timeline.happenings(
-        session, act, campaign, campaigns.participants(session, campaign_id), rounds
-    )
+    events = timeline.happenings(session, act, campaign, campaigns.participants(session, campaign_id), rounds)
     return {
         "stages": [
             {"words": words.in_each(languages), "at": reached.get(stage), "here": stage == campaign.stage}
             for stage, words in campaigns.STAGE_WORDS.items()
         ],
-        "timeline": [{"words": one.what.in_each(languages), "at": _instant(one.at)} for one in happened],
+        "timeline": [{"words": event.what.in_each(languages), "at": _instant(event.at)} for event in events],
     }
 
 
 def conditions_of(
     conditions: Iterable[Condition], languages: Sequence[str], depth: int = 0
 ) -> list[dict[str, Any]]:
-    """Each condition with ``have``, ``need``, ``met``, its sentence; its parts follow, one ``depth`` more."""
-    found = []
-    for one in conditions:
-        sentence = one.sentence.in_each(languages)
-        found.append(
-            {"sentence": sentence, "have": one.have, "need": one.need, "met": one.met, "depth": depth}
+    """Flatten the quorum conditions. Each is followed by its subconditions, with ``depth`` one greater."""
+    rows = []
+    for condition in conditions:
+        sentence = condition.sentence.in_each(languages)
+        rows.append(
+            {
+                "sentence": sentence,
+                "have": condition.have,
+                "need": condition.need,
+                "met": condition.met,
+                "depth": depth,
+            }
         )
-        found += conditions_of(one.parts, languages, depth + 1)
-    return found
+        rows += conditions_of(condition.parts, languages, depth + 1)
+    return rows
 
 
 def categories_of(roll: Iterable[RollLine], stand: Mapping[str, SignoffView]) -> list[dict[str, Any]]:
-    """The roll by category: how many ``approved``, answered otherwise, did not answer; largest first."""
+    """Count the ``approved``, ``other`` and ``unanswered`` members by category, largest category first."""
     counts: dict[str, Counter[str]] = {}
     for line in roll:
-        one = stand.get(line.member_id)
-        part = "unanswered" if one is None else "approved" if one.approves else "other"
+        signoff = stand.get(line.member_id)
+        part = "unanswered" if signoff is None else "approved" if signoff.approves else "other"
         counts.setdefault(line.category, Counter())[part] += 1
     rows = [
-        {"category": category, **{part: found[part] for part in ("approved", "other", "unanswered")}}
-        for category, found in counts.items()
+        {"category": category, **{part: counter[part] for part in ("approved", "other", "unanswered")}}
+        for category, counter in counts.items()
     ]
     return sorted(rows, key=lambda row: (-counts[str(row["category"])].total(), str(row["category"])))
 
 
 def approvals_of(course: Iterable[tuple[datetime, int]]) -> list[dict[str, Any]]:
-    """How many approvals stood from when on, in order of time."""
+    """Return the number of current approvals after each change, in chronological order."""
     return [{"at": _instant(at), "standing": standing} for at, standing in course]
 
 
 def works_of(listed: Iterable[ScheduledWork]) -> list[dict[str, Any]]:
-    """The schedule's works by ``kind`` and ``year`` (null: not known)."""
-    found = Counter((work.kind, work.year) for work in listed)
-    order = sorted(found, key=lambda key: (key[0], key[1] is None, key[1] or 0))
-    return [{"kind": kind, "year": year, "works": found[kind, year]} for kind, year in order]
+    """Count the schedule's works by ``kind`` and ``year`` (null if unknown)."""
+    counts = Counter((work.kind, work.year) for work in listed)
+    order = sorted(counts, key=lambda key: (key[0], key[1] is None, key[1] or 0))
+    return [{"kind": kind, "year": year, "works": counts[kind, year]} for kind, year in order]
 
 
 def amendments_of(made: Iterable[AmendmentView]) -> list[dict[str, Any]]:
-    """The corrections of the text while it was voted on, oldest first.
+    """Return the corrections made to the text during the vote, oldest first.
 
-    An approval given before one names the digest ``before`` it: this says why it counts for the letter.
+    An earlier approval refers to a correction's ``before`` digest, so this list shows why it still counts.
     """
     return [
         {
-            "before": one.before_digest,
-            "after": one.digest,
-            "reason": one.reason,
-            "at": _instant(one.at),
-            "object_until": _instant(one.object_until),
+            "before": amendment.before_digest,
+            "after": amendment.digest,
+            "reason": amendment.reason,
+            "at": _instant(amendment.at),
+            "object_until": _instant(amendment.object_until),
         }
-        for one in made
+        for amendment in made
     ]
 
 

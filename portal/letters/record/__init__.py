@@ -1,1 +1,1 @@
-"""The letter as data; editions."""
+"""The machine-readable record of a letter, and its projection for each edition."""

@@ -1,8 +1,8 @@
-"""The pictures that a letter prints: its record names them, and whoever lays it out is handed them. Pure.
+"""List and load the images that a letter's record refers to.
 
-A record has no room for pictures: it is read by people and by programs, and kept several times. It says
-what is drawn by its digest (`portal.lib.pdf.images.described`). The pictures themselves stand once in the
-PDF, where whoever checks the letter finds them again.
+A record is read by people and programs and is stored several times, so it identifies images by digest
+(`portal.lib.pdf.images.described`) instead of containing them. The image data is stored once in the PDF,
+where a verifier can extract it.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from portal.lib.pdf.images import Image, read_image
 
 
 def named(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """What the record says of each picture that is printed: logo, the association's seal, exhibits."""
+    """Yield the record's description of each printed image: logo, association's stamp and exhibits."""
     association = record["association"]
     yield from (association[part] for part in ("logo", "stamp") if association.get(part))
-    yield from (one["picture"] for one in record.get("exhibits") or () if one.get("picture"))
+    yield from (exhibit["picture"] for exhibit in record.get("exhibits") or () if exhibit.get("picture"))
 
 
 def fetched(record: Mapping[str, Any], get: Callable[[str], bytes]) -> tuple[Image, ...]:
-    """The pictures of a record; *get* gives the file of a digest (`portal.lib.storage.store.FileStore.get`)."""
-    return tuple(read_image(get(one["file"])) for one in named(record))
+    """Load a record's images. *get* returns a file by its digest, as `FileStore.get` does."""
+    return tuple(read_image(get(image["file"])) for image in named(record))

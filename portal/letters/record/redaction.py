@@ -1,6 +1,6 @@
-"""Names that an edition must not show: taken out of what is computed, found in what was typed. Pure.
+"""Redact hidden members' names from computed values, and detect them in text that users wrote.
 
-A member is a mapping with ``member`` (its id) and ``names`` by language.
+A member is a mapping with ``member`` (its ID) and ``names`` by language.
 """
 
 from __future__ import annotations
@@ -15,20 +15,20 @@ _UNNAMED: Final[Mapping[str, str]] = {"en": "a member not named here", "ja": "ã
 
 
 def name_in(names: Mapping[str, str], language: str) -> str:
-    """The name in this language, or the only one the company has."""
+    """Return the name in *language*, falling back to the company's first name."""
     return names.get(language) or next(iter(names.values()))
 
 
 def without_hidden(
     value: Any, shown: Sequence[Mapping[str, Any]], hidden: Sequence[Mapping[str, Any]]
 ) -> Any:
-    """*value* (rule, sentence, tally) without member ids, and without a hidden member's names.
+    """Return *value* (a rule, message or tally) without member IDs or hidden members' names.
 
-    A rule may have must-haves. In a projection a named one appears by its name and an unnamed one as
-    just that: that somebody unnamed had to approve is part of the rule, who it was is not.
+    A quorum rule may require specific members. A projection refers to a named one by name and to a hidden one
+    by a placeholder, so it shows that the approval was required but not whose it was.
     """
-    ids: dict[str, Any] = {one["member"]: name_in(one["names"], "en") for one in shown}
-    ids |= dict.fromkeys((one["member"] for one in hidden), _UNNAMED["en"])
+    ids: dict[str, Any] = {member["member"]: name_in(member["names"], "en") for member in shown}
+    ids |= dict.fromkeys((member["member"] for member in hidden), _UNNAMED["en"])
     pattern, secret = _names_pattern(shown, hidden)
 
     def clean(value: Any, language: str) -> Any:
@@ -49,27 +49,30 @@ def without_hidden(
 
 
 def _names_pattern(
-    shown: Iterable[Mapping[str, Any]], hidden: Iterable[Mapping[str, Any]]
+    visible_members: Iterable[Mapping[str, Any]], hidden: Iterable[Mapping[str, Any]]
 ) -> tuple[re.Pattern[str], frozenset[str]]:
-    """A pattern of all names, the longest first, so that a name inside a longer shown one is let be."""
-    visible = {name for one in shown for name in one["names"].values() if name}
-    secret = {name for one in hidden for name in one["names"].values() if name} - visible
-    secret |= {one["member"] for one in hidden}
-    every = sorted(visible | secret, key=len, reverse=True)
-    return re.compile("|".join(map(re.escape, every)) or r"(?!)"), frozenset(secret)
+    """Return a pattern that matches every name, and the set of hidden names.
+
+    Longer names come first, so a hidden name inside a longer visible one is left alone.
+    """
+    visible = {name for member in visible_members for name in member["names"].values() if name}
+    secret = {name for member in hidden for name in member["names"].values() if name} - visible
+    secret |= {member["member"] for member in hidden}
+    all_names = sorted(visible | secret, key=len, reverse=True)
+    return re.compile("|".join(map(re.escape, all_names)) or r"(?!)"), frozenset(secret)
 
 
 def mentioned(
     value: Any, shown: Sequence[Mapping[str, Any]], hidden: Sequence[Mapping[str, Any]]
 ) -> tuple[str, ...]:
-    """The names of hidden members in the texts of *value*, each once."""
+    """Return the distinct names of hidden members that occur in the strings of *value*."""
     pattern, secret = _names_pattern(shown, hidden)
-    found: list[str] = []
+    matches: list[str] = []
     for text in _strings(value):
-        # As written and as read: marks inside a name (*Aoba* Animation) do not hide it.
-        for said in (text, plain(text), *(span.text for span in spans(text))):
-            found += [name for name in pattern.findall(said) if name in secret]
-    return tuple(dict.fromkeys(found))
+        # Search the source and the plain text, so that markup (*Aoba* Animation) cannot hide a name.
+        for variant in (text, plain(text), *(span.text for span in spans(text))):
+            matches += [name for name in pattern.findall(variant) if name in secret]
+    return tuple(dict.fromkeys(matches))
 
 
 def _strings(value: Any) -> Iterable[str]:

@@ -1,9 +1,8 @@
-"""The schedule of works as a CSV file (RFC 4180): UTF-8, header row, CRLF, quoted where needed.
+"""Read and write the schedule of works as CSV (RFC 4180): UTF-8, header row, CRLF, minimal quoting.
 
-The sealed schedule gives titles back exactly: what was submitted is what is read. So a title that
-begins with ``=``, ``+``, ``-`` or ``@`` (there are such titles) is *not* changed into something a
-spreadsheet would not take for a formula. It is evidence, to be read as text; exports meant for
-spreadsheets are made elsewhere, and do guard against that.
+The sealed schedule is evidence and must preserve titles exactly. Titles that start with ``=``, ``+``, ``-``
+or ``@`` (some do) are therefore *not* escaped against formula injection. Exports meant for spreadsheets are
+produced elsewhere and do guard against it.
 """
 
 from __future__ import annotations
@@ -29,11 +28,11 @@ COLUMNS: Final = (
     "identifiers",
 )
 BETWEEN: Final = " | "
-"""Between several owners, and between several identifiers, of one work."""
+"""Separator between the owners, or the identifiers, of one work."""
 
 
 class ScheduleRow(NamedTuple):
-    """One work as listed; ``number`` from 1, ``owners_…`` in the same order in both."""
+    """One row of the schedule. ``number`` starts at 1, and both owner columns use the same order."""
 
     number: int
     owners_en: tuple[str, ...]
@@ -47,7 +46,7 @@ class ScheduleRow(NamedTuple):
 
 
 def write_schedule(rows: Iterable[ScheduleRow]) -> bytes:
-    """The file's bytes; the same rows give the same bytes."""
+    """Serialize the rows as CSV. The output is deterministic."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\r\n")
     writer.writerow(COLUMNS)
@@ -69,13 +68,13 @@ def write_schedule(rows: Iterable[ScheduleRow]) -> bytes:
 
 
 def schedule_workbook(data: bytes, made_at: datetime) -> bytes:
-    """The rows of a schedule as an XLSX file, for people; what is sealed is the CSV file."""
+    """Convert a CSV schedule to XLSX for convenience. Only the CSV file is sealed."""
     lines = csv.reader(io.StringIO(data.decode(), newline=""), strict=True)
     return workbook("schedule", next(lines), lines, made_at)
 
 
 def read_schedule(data: bytes) -> tuple[ScheduleRow, ...]:
-    """The rows of a file made by `write_schedule`. Raises `ValueError` for any other."""
+    """Parse a file written by `write_schedule`. Raise `ValueError` for any other input."""
     lines = csv.reader(io.TextIOWrapper(io.BytesIO(data), encoding="utf-8", newline=""), strict=True)
     try:
         if tuple(next(lines, ())) != COLUMNS:
@@ -86,7 +85,7 @@ def read_schedule(data: bytes) -> tuple[ScheduleRow, ...]:
 
 
 def _rows(lines: Iterable[list[str]]) -> Iterator[ScheduleRow]:
-    """What comes again and again is kept once: there may be 100,000 rows of a few owners, kinds and years."""
+    """Parse the rows, interning repeated values: 100,000 rows may share a few owners, kinds and years."""
     owners, kinds, years = cache(lambda names: tuple(names.split(BETWEEN))), cache(str), cache(int)
     for line in lines:
         if len(line) != len(COLUMNS):

@@ -1,11 +1,9 @@
-"""The record of a letter (``rensho/letter/1``): what it rests on, and what each edition shows of it.
+"""Build a letter's JSON record (``rensho/letter/1``) and its projection for each edition.
 
-The *full* record never leaves the association. An edition embeds its *projection*: the same letter
-with only those signatories and works that edition may show, renumbered, with the same total. Both
-editions carry one salted commitment to the full record, so that it can be proved later that they
-are of one letter, while nobody can guess from the commitment who was left out.
-
-Pure: JSON in, JSON out.
+The *full* record never leaves the association. Each edition embeds a *projection*: the same letter with only
+the signatories and works that the edition may show, renumbered, and with the same total. Both editions carry
+the same salted commitment to the full record. It can later prove that they belong to one letter, and does not
+reveal who was omitted.
 """
 
 from __future__ import annotations
@@ -25,19 +23,20 @@ from portal.signoffs.rounds import coalition
 
 FORMAT: Final = "rensho/letter/1"
 LAYOUT: Final = 4
-"""How new records are laid out; older ones are laid out as they were.
+"""The layout version for new records. Older records keep their own version.
 
-4: members with one name each have no column for a second; Chinese and Korean forms in the schedule too.
+Version 4 drops the second name column if every member has one name, and uses Chinese and Korean glyph forms
+in the schedule too.
 """
 OLDEST: Final = 3
-"""The first layout that letters are kept in (docs/decisions/0022)."""
+"""The oldest supported layout version (docs/decisions/0022)."""
 
 Text = Mapping[str, str]
-"""By language: ``{"en": …, "ja": …}``."""
+"""Text by language: ``{"en": …, "ja": …}``."""
 
 
 class Consent(StrEnum):
-    """How a company may be named, and (with ``withheld``) whether a work may be listed (DESIGN §2)."""
+    """A company's consent to be named, or to have a work listed. ``withheld`` applies only to works."""
 
     public = "public"
     addressee = "addressee"
@@ -46,7 +45,7 @@ class Consent(StrEnum):
 
 
 class Edition(StrEnum):
-    """Whom an edition is for."""
+    """The audience of an edition."""
 
     addressee = "addressee"
     public = "public"
@@ -56,18 +55,18 @@ SHOWN: Final[Mapping[Edition, frozenset[Consent]]] = {
     Edition.addressee: frozenset({Consent.public, Consent.addressee}),
     Edition.public: frozenset({Consent.public}),
 }
-"""Which consents let a company be named, and a work be listed, in an edition."""
+"""The consents that allow an edition to name a company or list a work."""
 
 _KEPT_BACK: Final = frozenset({"salt", "others", "counted"})
-"""The parts of a full record that no projection has."""
+"""The keys of a full record that are omitted from every projection."""
 
 
 @dataclass(frozen=True)
 class Signatory:
-    """One approving member, as printed: names by language, the language that comes first, the consent.
+    """An approving member as printed: its names by language, primary language and consent.
 
-    ``signoff`` is the digest of its sign-off's evidence. Their order is the order of the letter.
-    ``recorded``: by which way the company said it, where staff recorded that (`portal.signoffs.offline.validation`).
+    Signatories are listed in the letter's order. ``signoff`` is the digest of the sign-off's evidence.
+    ``recorded`` is the channel of an offline answer recorded by staff (`portal.signoffs.offline.validation`).
     """
 
     member_id: str
@@ -81,10 +80,10 @@ class Signatory:
 
 @dataclass(frozen=True)
 class ScheduledWork:
-    """One work of the schedule. ``owners`` are the member ids of all who listed it.
+    """A work in the schedule. ``owners`` holds the IDs of all members that listed it.
 
-    ``title`` is the one in the original script; ``titles`` those by language, where known. ``year`` is
-    the year of first publication (Gregorian). ``consent`` is the narrowest of its owners'.
+    ``title`` is in the original script, and ``titles`` holds the known titles by language. ``year`` is the
+    Gregorian year of first publication. ``consent`` is the most restrictive of the owners' consents.
     """
 
     owners: tuple[str, ...]
@@ -98,10 +97,10 @@ class ScheduledWork:
 
 @dataclass(frozen=True)
 class Exhibit:
-    """One exhibit as listed: ``captured_at`` RFC 3339 in UTC, ``sha256`` the digest of the file.
+    """An exhibit as listed. ``captured_at`` is RFC 3339 in UTC, and ``sha256`` is the file's digest.
 
-    ``number`` is the one by which the text names it; None: its place in the list. ``picture`` says which
-    picture is printed with it (`portal.letters.record.images`).
+    ``number`` is the number that the text cites; if None, the position in the list is used. ``picture``
+    describes the image printed with it (`portal.letters.record.images`).
     """
 
     title: Text
@@ -115,7 +114,7 @@ class Exhibit:
 
 @dataclass(frozen=True)
 class Countersignature:
-    """One officer's countersignature: names and title as printed, time (RFC 3339, UTC), evidence digest."""
+    """An officer's countersignature: printed names and title, time (RFC 3339, UTC) and evidence digest."""
 
     names: Text
     title: Text
@@ -125,18 +124,25 @@ class Countersignature:
 
 @dataclass(frozen=True)
 class Letter:
-    """Everything else a record holds; the mappings are in the record's own form (see `full_record`).
+    """The contents of a record other than signatories and works, in the form `build_full_record` stores.
 
-    ``association``: names, address (lines by language), contact, and where it has them ``logo`` and ``stamp``
-    (pictures). ``paper``: ``a4`` or ``letter``. ``annexed``: the text that prevails is the letter, those in
-    the other languages are translations in an annex. ``addressee``: names, office, person,
-    address. ``revision``: number, digest. ``sections``: by language, each a list of id, heading, blocks.
-    ``quorum``: rule, sentence, verdict, tally. ``order``: rule, sentence. ``mandate``: text, digest.
-    ``log``: origin, vkey. ``seal``: subject, fingerprint, self_made; an edition has there what it was
-    sealed with, and ``timestamped``. ``date`` is the letter's date, ISO 8601, in the association's time
-    zone. ``coalition`` is what the round froze of it
-    (`portal.signoffs.rounds.coalition.bind`), None where the letter says nothing computed of those it speaks for.
-    ``draft`` is when a draft was made (RFC 3339, UTC), None for a letter; a draft has no reference.
+    - ``association``: names, address (lines by language), contact, and optional ``logo`` and ``stamp``
+      images.
+    - ``paper``: ``a4`` or ``letter``.
+    - ``annexed``: the prevailing text is the letter, and the other languages are translations in an annex.
+    - ``addressee``: names, office, person, address.
+    - ``revision``: number, digest.
+    - ``sections``: by language, a list of sections with id, heading and blocks.
+    - ``quorum``: rule, sentence, verdict, tally.
+    - ``order``: rule, sentence.
+    - ``mandate``: text, digest.
+    - ``log``: origin, vkey.
+    - ``seal``: subject, fingerprint, self_made. An edition holds the values in effect when it was sealed,
+      plus ``timestamped``.
+    - ``date``: the letter's date (ISO 8601) in the association's time zone.
+    - ``coalition``: the data frozen by the round (`portal.signoffs.rounds.coalition.bind`), or None if the
+      letter has no computed description of its members.
+    - ``draft``: when the draft was made (RFC 3339, UTC), or None for a letter. A draft has no reference.
     """
 
     reference: str
@@ -164,7 +170,7 @@ class Letter:
     annexed: bool = False
 
 
-# --- the full record ------------------------------------------------------------------------------
+# --- Full record ---
 
 
 def full_record(
@@ -176,28 +182,28 @@ def full_record(
     others: Mapping[str, Text] | None = None,
     counted: Mapping[str, Any] | None = None,
 ) -> dict[str, Any]:
-    """The full record. *salt* is 64 hexadecimal digits from a random source, new for each letter.
+    """Build the full record. *salt* is 64 random hexadecimal digits, unique to each letter.
 
-    *others* are the names, by member id, of those on the roll who are not signatories: a quorum rule
-    may have one of them as a must-have, and no edition may name them. *counted* is what the round counted
-    (`portal.letters.issuance.vote_summary`), for the certificate; no edition has it either.
+    *others* maps member IDs to the names of members on the roll that did not sign. A quorum rule may require
+    one of them, and no edition may name them. *counted* is the vote summary
+    (`portal.letters.issuance.vote_summary`), used by the certificate and omitted from both editions.
 
-    Raises `ValueError` where the parts contradict each other: a text missing in one of the letter's
-    languages, a member twice, a work of somebody who is no signatory, a total that is not the tally's.
+    Raise `ValueError` for inconsistent input: a text missing in one of the letter's languages, a duplicate
+    member, a work whose owner is not a signatory, or a total that differs from the tally.
     """
     _check(letter, signatories, works, salt)
     named = [
         {
             "position": position,
-            "member": one.member_id,
-            "names": dict(one.names),
-            "language": one.language,
-            "category": one.category,
-            "consent": one.consent.value,
-            "signoff": one.signoff,
-            **({} if one.recorded is None else {"recorded": one.recorded}),
+            "member": signatory.member_id,
+            "names": dict(signatory.names),
+            "language": signatory.language,
+            "category": signatory.category,
+            "consent": signatory.consent.value,
+            "signoff": signatory.signoff,
+            **({} if signatory.recorded is None else {"recorded": signatory.recorded}),
         }
-        for position, one in enumerate(signatories, start=1)
+        for position, signatory in enumerate(signatories, start=1)
     ]
     record = {
         "format": FORMAT,
@@ -220,10 +226,15 @@ def full_record(
         "signatories": {"total": len(named), "named": named},
         "others": {member: dict(names) for member, names in (others or {}).items()},
         "schedule": _totals(works, schedule_csv(works, signatories)),
-        "exhibits": [_exhibit(number, one) for number, one in enumerate(letter.exhibits, start=1)],
+        "exhibits": [_exhibit(number, exhibit) for number, exhibit in enumerate(letter.exhibits, start=1)],
         "countersignatures": [
-            {"names": dict(one.names), "title": dict(one.title), "at": one.at, "digest": one.digest}
-            for one in letter.countersignatures
+            {
+                "names": dict(signature.names),
+                "title": dict(signature.title),
+                "at": signature.at,
+                "digest": signature.digest,
+            }
+            for signature in letter.countersignatures
         ],
         "mandate": dict(letter.mandate),
         "log": dict(letter.log),
@@ -232,39 +243,39 @@ def full_record(
         "salt": salt,
     }
     if letter.coalition is not None:
-        words = coalition.fields((one.category for one in signatories), letter.languages)
+        words = coalition.fields((signatory.category for signatory in signatories), letter.languages)
         record["coalition"] = {**letter.coalition, "words": words}
     if letter.order["rule"] == "category":
         record["categories"] = {
             category: {language: category_words(category).render(language) for language in letter.languages}
-            for category in sorted({one.category for one in signatories})
+            for category in sorted({signatory.category for signatory in signatories})
         }
     if letter.draft is not None:
         record["draft"] = letter.draft
     if letter.paper != "a4":
         record["paper"] = letter.paper
     if letter.annexed and len(letter.languages) > 1:
-        record["languages"] = sorted(letter.languages, key=lambda one: one != letter.prevails)
+        record["languages"] = sorted(letter.languages, key=lambda language: language != letter.prevails)
         record["annexed"] = True
     return record if counted is None else {**record, "counted": dict(counted)}
 
 
 def commitment(full: Mapping[str, Any]) -> str:
-    """What both editions carry: the digest of ``{"salt": …, "record": the full record without its salt}``."""
+    """Return the commitment in both editions: the digest of ``{"salt": …, "record": the rest}``."""
     return digest_of(
         {"salt": full["salt"], "record": {key: value for key, value in full.items() if key != "salt"}}
     )
 
 
-def _exhibit(number: int, one: Exhibit) -> dict[str, Any]:
+def _exhibit(number: int, exhibit: Exhibit) -> dict[str, Any]:
     return {
-        "number": one.number or number,
-        "title": dict(one.title),
-        "url": one.url,
-        "captured_at": one.captured_at,
-        "sha256": one.sha256,
-        "note": None if one.note is None else dict(one.note),
-        **({} if one.picture is None else {"picture": dict(one.picture)}),
+        "number": exhibit.number or number,
+        "title": dict(exhibit.title),
+        "url": exhibit.url,
+        "captured_at": exhibit.captured_at,
+        "sha256": exhibit.sha256,
+        "note": None if exhibit.note is None else dict(exhibit.note),
+        **({} if exhibit.picture is None else {"picture": dict(exhibit.picture)}),
     }
 
 
@@ -276,12 +287,12 @@ def _check(
     texts = (letter.delivery, letter.subject, letter.sections, letter.quorum["sentence"])
     if any(set(letter.languages) - set(text) for text in texts):
         raise ValueError("a text is missing in one of the letter's languages")
-    members = {one.member_id for one in signatories}
+    members = {signatory.member_id for signatory in signatories}
     if len(members) != len(signatories):
         raise ValueError("a member is among the signatories twice: one company, one voice")
-    if any(one.consent is Consent.withheld or not one.names for one in signatories):
+    if any(signatory.consent is Consent.withheld or not signatory.names for signatory in signatories):
         raise ValueError("a signatory needs a name, and consents to public, addressee or unnamed")
-    if any(not one.owners or set(one.owners) - members for one in works):
+    if any(not work.owners or set(work.owners) - members for work in works):
         raise ValueError("a work is listed by nobody, or by somebody who is no signatory")
     if len(signatories) != letter.quorum["tally"]["approved"]:
         raise ValueError("there are not as many signatories as approvals")
@@ -289,81 +300,85 @@ def _check(
         raise ValueError("the salt is not 64 hexadecimal digits")
 
 
-# --- editions -------------------------------------------------------------------------------------
+# --- Editions ---
 
 
 def works_in(
     edition: Edition, signatories: Sequence[Signatory], works: Iterable[ScheduledWork]
 ) -> list[ScheduledWork]:
-    """The works an edition lists: consented to, and every owner named in it.
+    """Return the works that an edition lists: those with consent whose owners it all names.
 
-    A work of a named and an unnamed member is left out altogether: under the named one's name alone
-    it would still be a work of the other's, and would say that he is among the signatories.
+    A work co-owned by a named and an unnamed member is omitted entirely. Listing it even under the named
+    owner alone would reveal that the other is a signatory.
     """
-    named = {one.member_id for one in signatories if one.consent in SHOWN[edition]}
-    return [one for one in works if one.consent in SHOWN[edition] and named.issuperset(one.owners)]
+    named = {signatory.member_id for signatory in signatories if signatory.consent in SHOWN[edition]}
+    return [work for work in works if work.consent in SHOWN[edition] and named.issuperset(work.owners)]
 
 
 def project(
     full: Mapping[str, Any], edition: Edition, works: Sequence[ScheduledWork]
 ) -> tuple[dict[str, Any], bytes]:
-    """The projection of the full record for *edition*, and its schedule as CSV.
+    """Return the projection of the full record for *edition*, and its schedule as CSV.
 
-    *works* are those the full record was made with; `ValueError` if they are not.
+    Raise `ValueError` unless *works* are those that the full record was built with.
     """
     signatories = _signatories(full)
     if digest_bytes(schedule_csv(works, signatories)) != full["schedule"]["digest"]:
         raise ValueError("these are not the works of the record")
-    shown, hidden = _shown_and_hidden(full, edition)
+    visible, hidden = _shown_and_hidden(full, edition)
     listed = works_in(edition, signatories, works)
     schedule = schedule_csv(listed, signatories)
     named = [
-        {**{key: value for key, value in one.items() if key != "member"}, "position": position}
-        for position, one in enumerate(shown, start=1)
+        {**{key: value for key, value in signatory.items() if key != "member"}, "position": position}
+        for position, signatory in enumerate(visible, start=1)
     ]
-    for one in named:  # that staff recorded it is everybody's to know; by which way, the association's
-        if "recorded" in one:
-            one["recorded"] = True
+    for signatory in named:  # That staff recorded the answer is public, but the channel is not.
+        if "recorded" in signatory:
+            signatory["recorded"] = True
     projection = {key: value for key, value in full.items() if key not in _KEPT_BACK}
     projection |= {
         "kind": "projection",
         "edition": edition.value,
-        "quorum": without_hidden(full["quorum"], shown, hidden),
+        "quorum": without_hidden(full["quorum"], visible, hidden),
         "signatories": {"total": full["signatories"]["total"], "named": named},
         "schedule": _totals(listed, schedule),
         "commitment": commitment(full),
     }
     if "categories" in full:
-        shown_ones = {one["category"] for one in named}
+        visible_categories = {signatory["category"] for signatory in named}
         projection["categories"] = {
-            category: words for category, words in full["categories"].items() if category in shown_ones
+            category: words
+            for category, words in full["categories"].items()
+            if category in visible_categories
         }
     if "coalition" in full:
         projection["coalition"] = coalition.computed(
             full["coalition"],
             full["signatories"]["total"],
-            [coalition.Backer(one["member"], one["names"], one["category"]) for one in shown],
-            [coalition.Work(one.owners, one.title, one.titles) for one in listed],
+            [
+                coalition.Backer(signatory["member"], signatory["names"], signatory["category"])
+                for signatory in visible
+            ],
+            [coalition.Work(work.owners, work.title, work.titles) for work in listed],
             full["coalition"]["words"],
         )
     return projection, schedule
 
 
 def hidden_mentions(full: Mapping[str, Any], edition: Edition) -> tuple[tuple[str, str], ...]:
-    """``(part, name)`` where a typed text has the name of a member that *edition* must not show.
+    """Return ``(part, name)`` for each name in the text that *edition* must not show.
 
-    Names in the letter are computed; but nothing keeps an author from typing one into a paragraph. A
-    letter with such a mention must not be issued. Parts are ``sections``, ``subject``, ``exhibits``,
-    ``mandate``, ``delivery``.
+    Signatories' names are computed, but an author can still type one into a paragraph. Such a letter must not
+    be issued. The parts are ``sections``, ``subject``, ``exhibits``, ``mandate`` and ``delivery``.
     """
-    shown, hidden = _shown_and_hidden(full, edition)
+    visible, hidden = _shown_and_hidden(full, edition)
     parts = ("sections", "subject", "exhibits", "mandate", "delivery")
-    return tuple((part, name) for part in parts for name in mentioned(full[part], shown, hidden))
+    return tuple((part, name) for part in parts for name in mentioned(full[part], visible, hidden))
 
 
 def schedule_csv(works: Iterable[ScheduledWork], signatories: Iterable[Signatory]) -> bytes:
-    """The schedule of these works, numbered from 1 in the order given (see `portal.letters.record.schedule`)."""
-    names = {one.member_id: one.names for one in signatories}
+    """Return the works as a CSV schedule (`portal.letters.record.schedule`), numbered from 1 in order."""
+    names = {signatory.member_id: signatory.names for signatory in signatories}
     return write_schedule(
         ScheduleRow(
             number=number,
@@ -384,23 +399,23 @@ def _shown_and_hidden(
     full: Mapping[str, Any], edition: Edition
 ) -> tuple[list[Mapping[str, Any]], list[Mapping[str, Any]]]:
     named = full["signatories"]["named"]
-    shown = [one for one in named if Consent(one["consent"]) in SHOWN[edition]]
-    hidden = [one for one in named if Consent(one["consent"]) not in SHOWN[edition]]
+    visible = [signatory for signatory in named if Consent(signatory["consent"]) in SHOWN[edition]]
+    hidden = [signatory for signatory in named if Consent(signatory["consent"]) not in SHOWN[edition]]
     hidden += [{"member": member, "names": names} for member, names in full["others"].items()]
-    return shown, hidden
+    return visible, hidden
 
 
 def _signatories(full: Mapping[str, Any]) -> list[Signatory]:
     return [
         Signatory(
-            member_id=one["member"],
-            names=one["names"],
-            language=one["language"],
-            category=one["category"],
-            consent=Consent(one["consent"]),
-            signoff=one["signoff"],
+            member_id=signatory["member"],
+            names=signatory["names"],
+            language=signatory["language"],
+            category=signatory["category"],
+            consent=Consent(signatory["consent"]),
+            signoff=signatory["signoff"],
         )
-        for one in full["signatories"]["named"]
+        for signatory in full["signatories"]["named"]
     ]
 
 
