@@ -1,1 +1,1 @@
-"""The letter as it goes out: record, editions, seal, register, verification."""
+"""Issued letters: record, editions, seal, register and verification."""

@@ -1,4 +1,4 @@
-"""An embargo: a sealed letter is published at a set time by the worker, and by nobody before."""
+"""Embargoes: schedule a sealed letter's publication, and block it until that time."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from portal.letters import service
 from portal.letters.models import Embargo, Issue, IssueState
 
 PUBLISH: Final = "letters.publish"
-"""The kind of job that publishes a letter when its embargo ends."""
+"""The job kind that publishes a letter when its embargo ends."""
 
 
 def impose(session: Session, act: Actor, *, issue_id: str, until: datetime) -> None:
-    """Have the letter published at *until* (aware), in place of any time set before.
+    """Schedule publication for *until* (timezone-aware), replacing any earlier embargo.
 
-    Raises `ValidationError` for a time that has passed, `Conflict` for a letter that could not be published.
+    Raise `ValidationError` if the time has passed, and `Conflict` if the letter cannot be published.
     """
     require_permission(act, Permission.letter_publish)
     service.require_first_published(session, _unpublished(session, issue_id))
@@ -38,7 +38,7 @@ def impose(session: Session, act: Actor, *, issue_id: str, until: datetime) -> N
 
 
 def cancel(session: Session, act: Actor, *, issue_id: str) -> None:
-    """The letter stays unpublished until staff publishes it. Raises `Conflict` where that is too late."""
+    """Cancel the embargo, leaving the letter unpublished. Raise `Conflict` if it is too late."""
     require_permission(act, Permission.letter_publish)
     _unpublished(session, issue_id)
     if (embargo := session.get(Embargo, issue_id)) is not None:
@@ -47,7 +47,7 @@ def cancel(session: Session, act: Actor, *, issue_id: str) -> None:
 
 
 def publisher(act: Actor, payload: Mapping[str, Any]) -> None:
-    """The job. It does nothing where the embargo was put off or cancelled, or the letter withdrawn."""
+    """Run the publish job. Do nothing if the embargo was extended or cancelled, or the letter withdrawn."""
     db.run(_publish_if_due, act, issue_id=payload["issue_id"])
 
 

@@ -1,4 +1,4 @@
-"""The installation's keys and files, opened once at start: log key, seal, file store."""
+"""The installation's log key, seal and file stores, loaded once at startup."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ from portal.lib.storage.store import FileStore
 
 @dataclass(frozen=True)
 class Installation:
-    """What issuing and checking need besides the database. ``passing`` are files of some days only."""
+    """The resources, other than the database, needed to issue and verify letters.
+
+    ``passing`` stores temporary files, which are retained for a few days.
+    """
 
     settings: Settings
     log_key: LogKey
@@ -26,10 +29,10 @@ class Installation:
     files: FileStore
     passing: FileStore
     attesters: tuple[attestation.Attester, ...] = ()
-    """Who is shown the log's daily checkpoint."""
+    """The witnesses and timestamp anchors that receive the log's daily checkpoint."""
 
     def seal_facts(self) -> dict[str, object]:
-        """The record's ``seal``: whose certificate, and whether it is self-made."""
+        """Return the record's ``seal`` section, which identifies the certificate."""
         return {
             "subject": self.sealer.subject,
             "fingerprint": self.sealer.fingerprint,
@@ -37,15 +40,15 @@ class Installation:
         }
 
     def log_facts(self) -> dict[str, str]:
-        """The record's ``log``: its name, and the key of today that signs it."""
+        """Return the record's ``log`` section: the log's origin and its current verifier key."""
         return {"origin": self.log_key.origin, "vkey": self.log_key.vkey}
 
 
 def open_house(settings: Settings) -> Installation:
-    """Load the keys, making those that an installation may make itself.
+    """Load the keys and open the file stores, generating any missing keys that can be self-made.
 
-    Raises `portal.letters.seal.signer.BadSealKey` where the seal's key cannot be used, and
-    `portal.audit.signed_note.NoteError` where the log's key or name, or a witness's key, cannot be.
+    Raise `portal.letters.seal.signer.SealKeyError` if the seal's key is unusable, and
+    `portal.audit.signed_note.NoteError` if the log's key or name, or a witness's key, is.
     """
     keys = settings.keys_dir
     keys.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -68,12 +71,12 @@ def open_house(settings: Settings) -> Installation:
 def _anchor(url: str) -> attestation.Attester:
     from portal.letters.seal.timestamps import stamp
 
-    # Named by its host alone: the name is public, and the rest of the address may be an account's secret.
+    # Use only the host as the name: the name is public, and the rest of the URL may contain a secret.
     return attestation.anchor(urlsplit(url).hostname or "", partial(stamp, url))
 
 
 def _sealer(settings: Settings) -> Sealer:
-    """The seal's key from where the settings have it; without any, a self-made one."""
+    """Load the seal's key from the configured token or file, or fall back to a self-made key."""
     if settings.seal_module:
         PKCS11.require_installed()
         from portal.letters.seal.pkcs11_signer import Token, load_token_sealer
@@ -82,7 +85,7 @@ def _sealer(settings: Settings) -> Sealer:
         return load_token_sealer(token, settings.seal_certificates)
     if settings.seal_p12:
         return load_sealer(settings.seal_p12, settings.seal_passphrase)
-    # The passphrase of a self-made key protects nothing beyond the folder it lies in.
+    # The passphrase of a self-made key adds no protection beyond that of its directory.
     passphrase = settings.secret_key
     p12 = make_self_made_ca(settings.keys_dir, "Rensho", passphrase=passphrase, at=datetime.now(UTC))
     if settings.secret_also:

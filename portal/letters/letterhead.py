@@ -1,6 +1,7 @@
-"""What the association's letters are printed with besides its name: its logo, and the picture of its seal.
+"""The letterhead images: the association's logo and its stamp (the image of its seal).
 
-Both are the association's own settings; an open vote keeps those it began with (`portal.signoffs.rounds.frame`).
+Both are association settings. An open round keeps the images it started with
+(`portal.signoffs.rounds.frame`).
 """
 
 from __future__ import annotations
@@ -22,29 +23,29 @@ from portal.lib.storage.store import FileStore
 from portal.members import service as members
 
 SIZES: Final[Mapping[str, tuple[int, int]]] = {"logo": (1200, 400), "stamp": (600, 600)}
-"""Pixels at most: a logo is printed 13 mm high, the seal of an association 22 mm."""
+"""Maximum sizes in pixels. A logo is printed 13 mm high and a stamp 22 mm."""
 _HEIGHT: Final = 96
 _APART: Final = 32
-"""Pixels of the picture that the page shows of them."""
+"""The height of the preview image and the gap within it, in pixels."""
 
 
 def change(
     session: Session, act: Actor, *, given: Mapping[str, bytes], removed: frozenset[str], files: FileStore
 ) -> None:
-    """Take the pictures *given* (by part of `SIZES`), and no longer those *removed*.
+    """Store the images in *given*, keyed as in `SIZES`, and clear those in *removed*.
 
-    They are on disk before the change is committed. Raises `ValidationError` for a file that is no picture.
+    The files are written before the change is committed. Raise `ValidationError` if a file is not an image.
     """
     require_permission(act, Permission.association_edit)
-    one = members.association(session)
+    association = members.association(session)
     choices: dict[str, Any] = dict.fromkeys(removed)
     problems = []
     for part, data in given.items():
         try:
             picture = drawing(data, SIZES[part])
         except Unusable:
-            words = msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file.")
-            problems.append(FieldError(part, words))
+            message = msg("This file is no picture. Choose a PNG, JPEG, WebP or GIF file.")
+            problems.append(FieldError(part, message))
             continue
         files.put(picture)
         choices[part] = described(picture)
@@ -53,19 +54,19 @@ def change(
     members.set_association(
         session,
         act,
-        names=one.names,
-        code=one.code,
-        address=one.address,
-        contact=one.contact,
-        language=one.language,
-        order_rule=one.order_rule,
+        names=association.names,
+        code=association.code,
+        address=association.address,
+        contact=association.contact,
+        language=association.language,
+        order_rule=association.order_rule,
         choices=choices,
     )
 
 
 @dataclass(frozen=True)
 class Shown:
-    """The picture of what letters are printed with: its size in pixels, and what it is made of."""
+    """The preview image's size in pixels, and a short digest of its source images."""
 
     width: int
     height: int
@@ -73,18 +74,18 @@ class Shown:
 
 
 def shown(pictures: Mapping[str, Mapping[str, Any]]) -> Shown | None:
-    """What `picture` gives for the association's *pictures*; None where it has none."""
+    """Describe the image that `render_letterhead_preview` returns, or return None if there is none."""
     if not pictures:
         return None
-    sizes = [(one["width"], one["height"]) for one in pictures.values()]
-    digest = digest_of([one["drawn"] for one in pictures.values()])
+    sizes = [(image["width"], image["height"]) for image in pictures.values()]
+    digest = digest_of([image["drawn"] for image in pictures.values()])
     return Shown(row_width(sizes, _HEIGHT, _APART), _HEIGHT, digest[7:19])
 
 
 def picture(session: Session, act: Actor, *, files: FileStore) -> bytes:
-    """Logo and seal side by side, as a PNG file; `NotFound` where there is neither."""
+    """Return the logo and stamp side by side as a PNG. Raise `NotFound` if there is neither."""
     require_permission(act, Permission.member_read)
-    found = members.association(session).pictures
-    if not found:
+    images = members.association(session).pictures
+    if not images:
         raise NotFound
-    return in_a_row([files.get(one["file"]) for one in found.values()], _HEIGHT, _APART)
+    return in_a_row([files.get(image["file"]) for image in images.values()], _HEIGHT, _APART)

@@ -1,4 +1,4 @@
-"""Letters in figures, for whoever keeps the server: no name and no text is read."""
+"""Operational metrics for letters. No names or texts are read."""
 
 from __future__ import annotations
 
@@ -10,6 +10,6 @@ from portal.letters.models import Issue
 
 
 def seal_seconds(session: Session, _act: Actor) -> tuple[float, ...]:
-    """Of each letter that has its seal, the seconds from its number to its seal. There are hundreds."""
+    """Return the seconds from reservation to sealing for each sealed letter. Expect hundreds of values."""
     rows = session.execute(sa.select(Issue.reserved_at, Issue.sealed_at).where(Issue.sealed_at.is_not(None)))
     return tuple((sealed - reserved).total_seconds() for reserved, sealed in rows if sealed is not None)

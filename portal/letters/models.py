@@ -1,4 +1,4 @@
-"""The register of issued letters. Rows are written once; only an issue's state and times move on."""
+"""Models for the register of issued letters. Rows are append-only, except for an issue's lifecycle."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only, choice
 
 
 class IssueState(StrEnum):
-    """How far an issue is (DESIGN §4)."""
+    """The lifecycle state of an issue."""
 
     reserved = "reserved"
     sealed = "sealed"
@@ -32,11 +32,11 @@ TRANSITIONS: Final = {
 
 
 STANDING: Final = frozenset({IssueState.sealed, IssueState.published})
-"""The states of a letter that is out, and holds."""
+"""The states in which a letter is in force."""
 
 
 class NoticeKind(StrEnum):
-    """What an entry under a letter says."""
+    """The kind of a notice added to an issued letter."""
 
     correction = "correction"
     withdrawal = "withdrawal"
@@ -44,7 +44,7 @@ class NoticeKind(StrEnum):
 
 
 class LetterNumber(Base):
-    """The last reference number given in a year; its row is locked by whoever takes the next."""
+    """The last reference number assigned in a year. The row is locked to assign the next one."""
 
     __tablename__ = "letter_number"
 
@@ -55,7 +55,7 @@ class LetterNumber(Base):
 
 
 class Issue(Base):
-    """One letter going out: its number and its full record, frozen when it was reserved."""
+    """An issued letter: its reference and its full record, frozen at reservation."""
 
     __tablename__ = "letter_issue"
 
@@ -69,7 +69,7 @@ class Issue(Base):
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), comment="the carried round")
     reference: Mapped[str] = mapped_column(sa.String(40), comment="as printed, e.g. FCA-2026-0001")
     state: Mapped[IssueState] = mapped_column(choice(IssueState, "issue_state"))
-    # Both may have megabytes, and most who ask for a letter want its state: read when they are used.
+    # Deferred, because both can be megabytes in size and most queries need only the state.
     record: Mapped[Any] = mapped_column(
         Json, comment="the full record, with its salt; never leaves the association", info=KEPT, deferred=True
     )
@@ -90,7 +90,7 @@ class Issue(Base):
         sa.String(40), comment="reference of the letter that has taken its place"
     )
 
-    # Indexes rather than constraints, so that a test can take each out and see that it is missed.
+    # Indexes instead of constraints, so that a test can drop each one and show that it is needed.
     __table_args__ = (
         sa.Index("uq_letter_issue_letter", "letter_id", unique=True),
         sa.Index("uq_letter_issue_round", "round_id", unique=True),
@@ -99,7 +99,7 @@ class Issue(Base):
 
 
 class Edition(Base):
-    """The one registered original of an edition: its bytes are in the file store under their digest."""
+    """The one registered original of an edition. The PDF is in the file store under its digest."""
 
     __tablename__ = "letter_edition"
 
@@ -125,7 +125,7 @@ append_only(Edition.__table__)
 
 
 class ArchivalCopy(Base):
-    """A file that begins with an edition's original; behind it is what its seal is checked with later on."""
+    """An edition's original PDF with long-term validation data appended."""
 
     __tablename__ = "letter_archival_copy"
 
@@ -157,7 +157,7 @@ append_only(ArchivalCopy.__table__)
 
 
 class Notice(Base):
-    """An entry of the register under an issued letter, which itself stays as it is."""
+    """A register entry added to an issued letter. The letter itself never changes."""
 
     __tablename__ = "letter_notice"
 
@@ -174,7 +174,7 @@ append_only(Notice.__table__)
 
 
 class Embargo(Base):
-    """When a sealed letter is published, and not before."""
+    """The scheduled, and earliest, publication time of a sealed letter."""
 
     __tablename__ = "letter_embargo"
 

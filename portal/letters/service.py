@@ -1,4 +1,4 @@
-"""The register of issued letters: reading it, publishing, withdrawing. Issuing is in `issuing`."""
+"""Read the register of issued letters, and publish or withdraw them. For issuing, see `issuance`."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ from portal.signoffs import tally
 
 @dataclass(frozen=True)
 class CopyView:
-    """An archival copy of an edition: digest and size (bytes) of the file, and when it was time-stamped.
+    """An archival copy of an edition: the file's digest and size (bytes), and its timestamp.
 
-    ``revocation``: whether it holds an answer about the seal's certificate. ``within`` is the size of the
-    original, with which it begins.
+    ``revocation`` is True if it includes the revocation status of the seal's certificate. ``within`` is the
+    size of the original letter at the start of the file.
     """
 
     number: int
@@ -44,7 +44,7 @@ class CopyView:
 
     @property
     def sentence(self) -> LazyMessage:
-        """What the file is."""
+        """A description of the copy for the reader."""
         day = on(self.stamped_at.date())
         if self.revocation:
             return msg(
@@ -61,7 +61,7 @@ class CopyView:
 
 @dataclass(frozen=True)
 class EditionView:
-    """One registered original: digest and size (bytes) of the sealed PDF, and what the edition shows."""
+    """A registered original: the sealed PDF's digest and size (bytes), and the edition's projection."""
 
     edition: str
     file_digest: str
@@ -75,7 +75,7 @@ class EditionView:
 
 @dataclass(frozen=True)
 class IssueView:
-    """A letter going out, as staff and members see it. Times are UTC; ``editions`` are empty until sealed."""
+    """An issued letter as staff and members see it. Times are UTC; ``editions`` is empty until sealed."""
 
     id: str
     letter_id: str
@@ -89,23 +89,23 @@ class IssueView:
     end_reason: str | None
     editions: tuple[EditionView, ...]
     successor: str | None = None
-    """The reference of the letter that has superseded it."""
+    """The reference of the letter that superseded this one."""
 
     @property
     def stands(self) -> bool:
-        """Whether it is out, and neither withdrawn nor superseded."""
+        """Whether the letter is in force: sealed, and neither withdrawn nor superseded."""
         return self.state in STANDING
 
     @property
     def supplements(self) -> str | None:
-        """The reference of the letter that members join by this one, once it is sealed."""
+        """For a sealed supplement, the reference of the letter that it supplements."""
         first = self.editions[0].projection.get("supplements") if self.editions else None
         return first["reference"] if first else None
 
 
 @dataclass(frozen=True)
 class RegisterEntry:
-    """What the register says of a file: the registered original of which letter, and how that stands."""
+    """The register data for a file: the letter and edition it belongs to, and the letter's state."""
 
     issue_id: str
     reference: str
@@ -117,15 +117,15 @@ class RegisterEntry:
     is_published: bool
     withdrawn: Withdrawn
     copy: CopyView | None = None
-    """Which archival copy the file is; None: it is the original."""
+    """The archival copy that the file is, or None for the original."""
     successor: str | None = None
-    """The reference of the letter that has superseded it."""
+    """The reference of the letter that superseded this one."""
     sequel: Sequel = field(default_factory=Sequel)
 
 
 @dataclass(frozen=True)
 class PublicLetter:
-    """A published letter in a list; texts by language."""
+    """A published letter in a list. Texts are keyed by language."""
 
     reference: str
     date: str
@@ -139,26 +139,26 @@ class PublicLetter:
 
 @dataclass(frozen=True)
 class PublicLetterPage:
-    """A published letter, whole: the public edition's projection, and the issue."""
+    """The data for a letter's public page: the public edition's projection and the issue."""
 
     projection: Mapping[str, Any]
     issue: IssueView
     withdrawn: Withdrawn
     sequel: Sequel
     embargo: datetime | None = None
-    """When it will be published; staff sees the page before."""
+    """The scheduled publication time. Staff can preview the page before then."""
 
     @property
     def edition(self) -> EditionView:
-        """The public one."""
-        return next(one for one in self.issue.editions if one.edition == "public")
+        """The public edition."""
+        return next(edition for edition in self.issue.editions if edition.edition == "public")
 
 
-# --- after sealing --------------------------------------------------------------------------------
+# --- Publishing and withdrawing ---
 
 
 def publish(session: Session, act: Actor, *, issue_id: str) -> IssueView:
-    """Put the public edition on the public page. Raises `Conflict`, also under an embargo."""
+    """Publish the public edition. Raise `Conflict` if it is under embargo or cannot be published."""
     require_permission(act, Permission.letter_publish)
     require_first_published(session, db.lock(session, Issue, issue_id))
     if (until := embargo_of(session, issue_id)) is not None and act.at < until:
@@ -167,15 +167,16 @@ def publish(session: Session, act: Actor, *, issue_id: str) -> IssueView:
 
 
 def embargo_of(session: Session, issue_id: str) -> datetime | None:
-    """When (UTC) a letter that waits for it is to be published. Access is the caller's."""
+    """Return the scheduled publication time (UTC) of an unpublished letter. The caller checks access."""
     waits = sa.select(Embargo.until).join(Issue).where(Issue.id == issue_id, Issue.state == IssueState.sealed)
     return session.scalar(waits)
 
 
 def require_first_published(session: Session, row: Issue) -> None:
-    """Raises `Conflict` where a supplement would give away what is not published (for this room).
+    """Raise `Conflict` if publishing a supplement would disclose an unpublished letter.
 
-    It has the text of its letter, and counts the members of the supplements before it.
+    A supplement repeats the text of its letter and counts the members of earlier supplements. Internal to
+    this package.
     """
     reference = view_of(session, row).supplements
     if reference is None:
@@ -183,18 +184,18 @@ def require_first_published(session: Session, row: Issue) -> None:
     first = queries.numbered(session, reference)
     if first.published_at is None:
         raise Conflict(msg("Publish %(reference)s first: this supplement has its text.", reference=reference))
-    for one in takewhile(lambda one: one.id != row.id, queries.supplements(session, first)):
-        if one.state is IssueState.sealed:
+    for earlier in takewhile(lambda earlier: earlier.id != row.id, queries.supplements(session, first)):
+        if earlier.state is IssueState.sealed:
             raise Conflict(
                 msg(
                     "Publish %(reference)s first: this supplement counts its members.",
-                    reference=one.reference,
+                    reference=earlier.reference,
                 )
             )
 
 
 def require_standing(view: IssueView) -> None:
-    """Raises `Conflict` for a letter that is not sealed yet, or no longer stands."""
+    """Raise `Conflict` if the letter is not sealed yet or is no longer in force."""
     if view.state == IssueState.reserved:
         raise Conflict(msg("The letter is not sealed yet; ask again in a minute."))
     if not view.stands:
@@ -202,9 +203,10 @@ def require_standing(view: IssueView) -> None:
 
 
 def withdraw(session: Session, act: Actor, *, issue_id: str, reason: str, successor: str = "") -> IssueView:
-    """Say in the register that the letter no longer stands, and why; nothing is erased.
+    """Mark the letter as withdrawn in the register, with a reason. Nothing is deleted.
 
-    With a *successor*, one of its `successors`, it is superseded by that letter. Raises `Conflict`.
+    With a *successor* from `list_successors`, mark it as superseded instead. Raise `Conflict` if the reason,
+    the successor or the state change is invalid.
     """
     require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     if not reason.strip():
@@ -217,7 +219,7 @@ def withdraw(session: Session, act: Actor, *, issue_id: str, reason: str, succes
 
 
 def successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...]:
-    """The references of the letters that could take its place: later ones of the campaign that stand."""
+    """Return the references of the campaign's later letters that are in force and can supersede this one."""
     require_permission(act, Permission.letter_withdraw, to_look=True)
     old = session.get(Issue, issue_id)
     if old is None:
@@ -228,8 +230,8 @@ def successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...
         Issue.state.in_(STANDING),
     )
     rows = session.scalars(later.order_by(Issue.reserved_at)).all()
-    # A supplement speaks only for those who joined by it.
-    return tuple(one.reference for one in rows if not view_of(session, one).supplements)
+    # A supplement speaks only for the members that joined through it.
+    return tuple(row.reference for row in rows if not view_of(session, row).supplements)
 
 
 def _step(
@@ -241,8 +243,8 @@ def _step(
     successor: str | None = None,
 ) -> IssueView:
     issue = db.lock(session, Issue, issue_id)
-    what = msg("The letter %(reference)s", reference=issue.reference)
-    issue.state = transition(TRANSITIONS, issue.state, new, what)
+    description = msg("The letter %(reference)s", reference=issue.reference)
+    issue.state = transition(TRANSITIONS, issue.state, new, description)
     if new == IssueState.published:
         issue.published_at = act.at
     else:
@@ -258,11 +260,11 @@ def _step(
     return view_of(session, issue)
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def issue(session: Session, act: Actor, issue_id: str) -> IssueView:
-    """One issue, for staff and for members on its roll; `NotFound` for everybody else."""
+    """Return an issue for staff or a member on its roll. Raise `NotFound` for anyone else."""
     row = session.get(Issue, issue_id)
     if row is None:
         raise NotFound
@@ -272,7 +274,7 @@ def issue(session: Session, act: Actor, issue_id: str) -> IssueView:
 
 @dataclass(frozen=True)
 class Reference:
-    """An issue's number in a list over campaigns."""
+    """An issue's reference and state, for lists that span campaigns."""
 
     issue_id: str
     letter_id: str
@@ -281,26 +283,27 @@ class Reference:
 
 
 def references(session: Session, act: Actor) -> tuple[Reference, ...]:
-    """The issues that `issue` would give, for staff all, for a member those it is on the roll of."""
+    """Return the issues that the actor may see: all for staff, or those whose roll includes the member."""
     require_permission(act, Permission.issue_read)
     query = sa.select(Issue.id, Issue.letter_id, Issue.reference, Issue.state)
     if not act.is_staff:
         query = query.where(Issue.round_id.in_(tally.rounds_on_roll(session, act.member_id or "")))
     return tuple(
-        Reference(one, letter_id, text, state.value) for one, letter_id, text, state in session.execute(query)
+        Reference(issue_id, letter_id, text, state.value)
+        for issue_id, letter_id, text, state in session.execute(query)
     )
 
 
 @db.cached_query
 def issue_of_letter(session: Session, letter_id: str) -> IssueView | None:
-    """The issue of a letter, or None before it is reserved. Access is the caller's."""
+    """Return a letter's issue, or None if it is not reserved yet. The caller checks access."""
     row = session.scalars(sa.select(Issue).where(Issue.letter_id == letter_id)).one_or_none()
     return view_of(session, row) if row else None
 
 
 @db.cached_query
 def issues_of_campaign(session: Session, campaign_id: str) -> tuple[IssueView, ...]:
-    """The campaign's issues, oldest first. Access is the caller's."""
+    """Return the campaign's issues, oldest first. The caller checks access."""
     rows = session.scalars(
         sa.select(Issue).where(Issue.campaign_id == campaign_id).order_by(Issue.reserved_at)
     )
@@ -308,7 +311,7 @@ def issues_of_campaign(session: Session, campaign_id: str) -> tuple[IssueView, .
 
 
 def full_record_of(session: Session, act: Actor, issue_id: str) -> Mapping[str, Any]:
-    """The full record, which never leaves the association."""
+    """Return the full record, which must never leave the association."""
     require_permission(act, Permission.record_read)
     row = session.get(Issue, issue_id)
     if row is None:
@@ -319,10 +322,10 @@ def full_record_of(session: Session, act: Actor, issue_id: str) -> Mapping[str, 
 def edition(
     session: Session, act: Actor, *, issue_id: str, name: str
 ) -> tuple[EditionView, Mapping[str, Any]]:
-    """A registered edition and its projection, for whoever may have it.
+    """Return a registered edition and its projection. Raise `NotFound` if the actor may not read it.
 
-    Staff have both; members on the roll have the public one, and those that signed the addressee edition
-    where the association allows it.
+    Staff may read both editions. Members on the roll may read the public edition, and signatories may also
+    read the addressee edition if the association allows it.
     """
     row = session.get(Issue, issue_id)
     if row is None:
@@ -330,48 +333,48 @@ def edition(
     _require_reader(session, act, row)
     if not may_read(session, act, issue_id, name):
         raise NotFound
-    found = session.get(Edition, (issue_id, name))
-    if found is None:
+    edition_row = session.get(Edition, (issue_id, name))
+    if edition_row is None:
         raise NotFound
-    return _edition_view(found, latest_copies(session, issue_id).get(name)), found.projection
+    return _edition_view(edition_row, latest_copies(session, issue_id).get(name)), edition_row.projection
 
 
 def may_read(session: Session, act: Actor, issue_id: str, name: str) -> bool:
-    """Whether the seat may have this edition of an issue that it sees.
+    """Return True if the actor may read this edition of an issue that it can already see.
 
-    The addressee's names companies that want no publicity: it is not for one that stayed out itself.
+    The addressee edition names companies that want no publicity, so members that did not sign never get it.
     """
     if act.is_staff or name == "public":
         return True
     if not members.association(session).settings.get("members_get_addressee_edition"):
         return False
     signed = session.get_one(Issue, issue_id).record["signatories"]["named"]
-    return any(one["member"] == act.member_id for one in signed)
+    return any(signatory["member"] == act.member_id for signatory in signed)
 
 
 def register_lookup(session: Session, digest: str) -> RegisterEntry | None:
-    """The register's answer for a file's digest; None if no such file was ever registered."""
-    found = session.scalars(sa.select(Edition).where(Edition.file_digest == digest)).one_or_none()
+    """Return the register entry for a file's digest, or None if the file was never registered."""
+    edition_row = session.scalars(sa.select(Edition).where(Edition.file_digest == digest)).one_or_none()
     copy = None
-    if found is None:
+    if edition_row is None:
         copy = session.scalars(
             sa.select(ArchivalCopy).where(ArchivalCopy.file_digest == digest)
         ).one_or_none()
         if copy is None:
             return None
-        found = session.get_one(Edition, (copy.issue_id, copy.edition))
-    entry = _register_entry(session, session.get_one(Issue, found.issue_id), found)
-    return replace(entry, copy=_copy_view(copy, found)) if copy else entry
+        edition_row = session.get_one(Edition, (copy.issue_id, copy.edition))
+    entry = _register_entry(session, session.get_one(Issue, edition_row.issue_id), edition_row)
+    return replace(entry, copy=_copy_view(copy, edition_row)) if copy else entry
 
 
 def log_key_of(session: Session, issue_id: str) -> str | None:
-    """The log's verifier key that the letter's record names; None before it is sealed."""
+    """Return the log verifier key named in the letter's record, or None before it is sealed."""
     projection = session.scalar(sa.select(Edition.projection).where(Edition.issue_id == issue_id).limit(1))
     return None if projection is None else str(projection["log"]["vkey"])
 
 
 def latest_copies(session: Session, issue_id: str) -> dict[str, ArchivalCopy]:
-    """The latest archival copy of each edition that has one (for this room)."""
+    """Return the latest archival copy of each edition that has one. Internal to this package."""
     rows = session.scalars(
         sa.select(ArchivalCopy).where(ArchivalCopy.issue_id == issue_id).order_by(ArchivalCopy.number)
     )
@@ -379,39 +382,39 @@ def latest_copies(session: Session, issue_id: str) -> dict[str, ArchivalCopy]:
 
 
 def archived_subject(issue_id: str, number: int) -> str:
-    """What the log's entry about the *number*-th archival copies of an issue is about."""
+    """Return the subject of the log entry for an issue's archival copies with this *number*."""
     return f"{issue_id}.{number}"
 
 
-def _register_entry(session: Session, row: Issue, found: Edition) -> RegisterEntry:
-    after = queries.sequel_of(session, row, found.edition)
-    withdrawn = of_edition(session, row, found.edition) if after.gone else Withdrawn()
+def _register_entry(session: Session, row: Issue, edition_row: Edition) -> RegisterEntry:
+    addenda = queries.sequel_of(session, row, edition_row.edition)
+    withdrawn = of_edition(session, row, edition_row.edition) if addenda.gone else Withdrawn()
     return RegisterEntry(
         row.id,
         row.reference,
-        found.edition,
+        edition_row.edition,
         row.state.value,
         row.end_reason,
-        found.projection,
-        found.projection["date"],
+        edition_row.projection,
+        edition_row.projection["date"],
         row.published_at is not None,
         withdrawn,
         successor=row.successor,
-        sequel=after,
+        sequel=addenda,
     )
 
 
 def by_reference(session: Session, reference: str) -> RegisterEntry | None:
-    """What a reference alone tells, once the letter is sealed: what the public edition shows.
+    """Return the public edition's register entry for a reference, or None if no sealed letter has it.
 
-    References are counted up, so anyone can type one. Before the letter is published, only that it
-    was issued, its date and its state are told: ``projection`` is empty and there is no reason.
+    References are sequential and easy to guess. For an unpublished letter, the entry therefore reveals only
+    that it was issued, its date and its state: ``projection`` is empty and there is no reason.
     """
     row = session.scalars(sa.select(Issue).where(Issue.reference == reference)).one_or_none()
-    found = session.get(Edition, (row.id, "public")) if row else None
-    if row is None or found is None:
+    edition_row = session.get(Edition, (row.id, "public")) if row else None
+    if row is None or edition_row is None:
         return None
-    entry = _register_entry(session, row, found)
+    entry = _register_entry(session, row, edition_row)
     if entry.is_published:
         return entry
     return replace(entry, end_reason=None, projection={}, withdrawn=Withdrawn(), sequel=Sequel())
@@ -419,36 +422,36 @@ def by_reference(session: Session, reference: str) -> RegisterEntry | None:
 
 @db.cached_query
 def public_letters(session: Session) -> tuple[PublicLetter, ...]:
-    """The letters that were published, the newest first (also those withdrawn since: nothing is erased)."""
+    """Return all published letters, newest first, including those withdrawn since."""
     rows = session.execute(
         sa.select(Issue, Edition)
         .join(Edition, sa.and_(Edition.issue_id == Issue.id, Edition.edition == "public"))
         .where(Issue.published_at.is_not(None))
         .order_by(Issue.published_at.desc())
     )
-    return tuple(_public(row, found.projection) for row, found in rows)
+    return tuple(_public(row, edition_row.projection) for row, edition_row in rows)
 
 
 def public_letter(session: Session, reference: str) -> PublicLetterPage:
-    """One published letter; `NotFound` if there is none of this reference."""
+    """Return a published letter by its reference. Raise `NotFound` if there is none."""
     row = session.scalars(
         sa.select(Issue).where(Issue.reference == reference, Issue.published_at.is_not(None))
     ).one_or_none()
-    found = session.get(Edition, (row.id, "public")) if row else None
-    if row is None or found is None:
+    edition_row = session.get(Edition, (row.id, "public")) if row else None
+    if row is None or edition_row is None:
         raise NotFound
-    return _page(session, row, found.projection)
+    return _page(session, row, edition_row.projection)
 
 
 def as_if_published(session: Session, act: Actor, *, issue_id: str) -> PublicLetterPage:
-    """What the public sees or would see, for whoever sees the issue. Raises `NotFound` until it is sealed."""
+    """Preview the public page for anyone who can see the issue. Raise `NotFound` until it is sealed."""
     _, projection = edition(session, act, issue_id=issue_id, name="public")
     page = _page(session, session.get_one(Issue, issue_id), projection)
     return replace(page, embargo=embargo_of(session, issue_id))
 
 
 def sequel(session: Session, act: Actor, *, issue_id: str, name: str) -> Sequel:
-    """What the holder of an edition is told of the time since; for staff. `NotFound` until it is sealed."""
+    """Return an edition's addenda, for staff. Raise `NotFound` until the letter is sealed."""
     require_permission(act, Permission.record_read)
     edition(session, act, issue_id=issue_id, name=name)
     return queries.sequel_of(session, session.get_one(Issue, issue_id), name)
@@ -460,7 +463,7 @@ def _page(session: Session, row: Issue, projection: Mapping[str, Any]) -> Public
 
 
 def registered_files(session: Session) -> tuple[str, ...]:
-    """The digests of all registered PDFs and schedules, archival copies too."""
+    """Return the digests of all registered PDFs, schedules and archival copies."""
     rows = session.execute(sa.select(Edition.file_digest, Edition.schedule_digest))
     copies = session.scalars(sa.select(ArchivalCopy.file_digest))
     return (*(digest for row in rows for digest in row), *copies)
@@ -481,7 +484,9 @@ def _public(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
 
 def _require_reader(session: Session, act: Actor, row: Issue) -> None:
     require_permission(act, Permission.issue_read)
-    if not act.is_staff and act.member_id not in {one.member_id for one in tally.roll(session, row.round_id)}:
+    if not act.is_staff and act.member_id not in {
+        line.member_id for line in tally.roll(session, row.round_id)
+    }:
         raise NotFound
 
 
@@ -502,7 +507,7 @@ def _copy_view(copy: ArchivalCopy, original: Edition) -> CopyView:
 
 
 def view_of(session: Session, row: Issue) -> IssueView:
-    """The row as others see it."""
+    """Convert an `Issue` row to an `IssueView`."""
     editions = session.scalars(
         sa.select(Edition).where(Edition.issue_id == row.id).order_by(Edition.edition)
     ).all()
@@ -519,5 +524,7 @@ def view_of(session: Session, row: Issue) -> IssueView:
         published_at=row.published_at,
         end_reason=row.end_reason,
         successor=row.successor,
-        editions=tuple(_edition_view(found, copies.get(found.edition)) for found in editions),
+        editions=tuple(
+            _edition_view(edition_row, copies.get(edition_row.edition)) for edition_row in editions
+        ),
     )

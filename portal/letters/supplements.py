@@ -1,7 +1,7 @@
-"""Use cases that add to an issued letter and leave it as it is (docs/after-the-letter.md).
+"""Add supplements and notices to an issued letter without changing it (docs/after-the-letter.md).
 
-Members join by a supplement letter with a vote of its own. A correction, a withdrawal and a name taken off
-need nobody's vote: they are entries of the register.
+Members join through a supplement letter, which has its own vote. Corrections, withdrawals and name removals
+need no vote and are recorded as notices in the register.
 """
 
 from __future__ import annotations
@@ -32,15 +32,15 @@ from portal.members import service as members
 from portal.signoffs import tally
 
 MAX_TEXT: Final = 2_000
-"""Characters of an entry in one language."""
+"""Maximum length of a notice, in characters per language."""
 
 
 @dataclass(frozen=True)
 class Outlook:
-    """What could be added to a letter.
+    """The additions that are possible for an issued letter.
 
-    ``unsigned``: the names of those who take part and have not signed. ``pending``: the id of the supplement
-    letter that is under way. ``unentered``: how many withdrawals have no entry yet.
+    ``unsigned`` holds the names of participants that have not signed. ``pending`` is the ID of the supplement
+    in progress. ``unentered`` is the number of withdrawals that have no notice yet.
     """
 
     issue: service.IssueView
@@ -51,22 +51,22 @@ class Outlook:
 
 
 def outlook(session: Session, act: Actor, *, issue_id: str) -> Outlook:
-    """For staff. Raises `NotFound` until the letter is sealed."""
+    """Return the possible additions, for staff. Raise `NotFound` until the letter is sealed."""
     sequel = service.sequel(session, act, issue_id=issue_id, name="addressee")
     row = session.get_one(Issue, issue_id)
-    names = tuple(one.names for one in members.roll_members(session, _unsigned(session, row)))
+    names = tuple(member.names for member in members.roll_members(session, _unsigned(session, row)))
     view = service.view_of(session, row)
     return Outlook(view, sequel, names, _pending(session, row), len(unentered(session, view)))
 
 
-# --- members that join ----------------------------------------------------------------------------
+# --- Supplement letters ---
 
 
 def begin(session: Session, act: Actor, *, issue_id: str) -> str:
-    """The id of the supplement letter by which members join: the one under way, else a new one.
+    """Return the ID of the supplement letter in progress, creating one if there is none.
 
-    One at a time, so that no company is on the roll of two. Raises `Conflict` where the letter does not
-    stand, is a supplement itself, or nobody is left to join.
+    Only one is open at a time, so that no company is on two rolls. Raise `Conflict` if the letter is not in
+    force, is itself a supplement, or has nobody left to join it.
     """
     require_permission(act, Permission.letter_create)
     view = service.issue(session, act, issue_id)
@@ -85,91 +85,103 @@ def begin(session: Session, act: Actor, *, issue_id: str) -> str:
 
 
 def _pending(session: Session, row: Issue) -> str | None:
-    sealed = {one.letter_id for one in queries.supplements(session, row)}
-    begun = follow_ups.supplements_of(session, row.campaign_id, row.reference)
-    return next((letter_id for letter_id in begun if letter_id not in sealed), None)
+    sealed = {supplement.letter_id for supplement in queries.supplements(session, row)}
+    letter_ids = follow_ups.supplements_of(session, row.campaign_id, row.reference)
+    return next((letter_id for letter_id in letter_ids if letter_id not in sealed), None)
 
 
 def _signed(session: Session, row: Issue) -> set[str]:
-    letters = [row, *(one for one in queries.supplements(session, row) if one.state in STANDING)]
-    return {one["member"] for letter in letters for one in letter.record["signatories"]["named"]}
+    letters = [
+        row,
+        *(supplement for supplement in queries.supplements(session, row) if supplement.state in STANDING),
+    ]
+    return {signatory["member"] for letter in letters for signatory in letter.record["signatories"]["named"]}
 
 
 def _unsigned(session: Session, row: Issue) -> list[str]:
     signed = members.with_merged(session, _signed(session, row))
-    asked = campaigns.participants(session, row.campaign_id)
-    return [one.member_id for one in asked if one.state == "joined" and one.member_id not in signed]
+    participants = campaigns.participants(session, row.campaign_id)
+    return [
+        participant.member_id
+        for participant in participants
+        if participant.state == "joined" and participant.member_id not in signed
+    ]
 
 
-# --- entries of the register ----------------------------------------------------------------------
+# --- Register notices ---
 
 
 def unentered(session: Session, issue: service.IssueView) -> list[str]:
-    """The ids of the members that withdrew, and that no entry speaks of yet. Access is the caller's."""
-    gone = [one.member_id for one in tally.withdrawn_since(session, issue.round_id)]
-    entered = queries.notices(session, issue.id) if gone else ()
-    told = {member for one in entered if one.kind is NoticeKind.withdrawal for member in one.members}
-    return [member for member in gone if member not in told]
+    """Return the IDs of members whose withdrawal has no notice yet. The caller checks access."""
+    withdrawn = [signoff.member_id for signoff in tally.withdrawn_since(session, issue.round_id)]
+    entered = queries.notices(session, issue.id) if withdrawn else ()
+    recorded = {
+        member for notice in entered if notice.kind is NoticeKind.withdrawal for member in notice.members
+    }
+    return [member for member in withdrawn if member not in recorded]
 
 
 def enter(session: Session, act: Actor, *, issue_id: str, kind: str, text: Mapping[str, str]) -> None:
-    """Enter a ``correction``, or the ``withdrawal`` of all who are `unentered`; *text* is by language.
+    """Add a ``correction`` notice, or a ``withdrawal`` notice for all unrecorded withdrawals.
 
-    Raises `ValidationError` at ``text_<language>`` or ``kind``, `Conflict` where the letter does not stand or the
-    entry is there already.
+    *text* is keyed by language. Raise `ValidationError` for the field ``text_<language>`` or ``kind``, and
+    `Conflict` if the letter is not in force or the notice already exists.
     """
     require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     row = db.lock(session, Issue, issue_id)
     view = service.view_of(session, row)
     service.require_standing(view)
-    words = {language: " ".join(one.split()) for language, one in text.items() if one.strip()}
-    _check_words(session, row, words)
+    texts = {language: " ".join(value.split()) for language, value in text.items() if value.strip()}
+    _check_words(session, row, texts)
     if kind == NoticeKind.withdrawal:
-        if not (gone := unentered(session, view)):
+        if not (withdrawn := unentered(session, view)):
             raise Conflict(msg("No withdrawal waits for its entry. Only a member itself withdraws."))
-        _add(session, act, row, NoticeKind.withdrawal, words, gone)
-    elif kind != NoticeKind.correction or not words:
+        _add(session, act, row, NoticeKind.withdrawal, texts, withdrawn)
+    elif kind != NoticeKind.correction or not texts:
         raise ValidationError(
             [FieldError("kind", msg("Say what is to be corrected, in one language at least."))]
         )
-    elif any(one.text == words for one in queries.notices(session, issue_id)):
+    elif any(notice.text == texts for notice in queries.notices(session, issue_id)):
         raise Conflict(msg("The register has this entry already."))
     else:
-        _add(session, act, row, NoticeKind.correction, words, ())
+        _add(session, act, row, NoticeKind.correction, texts, ())
 
 
-def _check_words(session: Session, row: Issue, words: Mapping[str, str]) -> None:
-    """An entry is public: it names no company of the campaign that the public page does not."""
+def _check_words(session: Session, row: Issue, texts: Mapping[str, str]) -> None:
+    """Validate a notice's text. It is public, so it may name only companies that the public page names."""
     sequel = queries.sequel_of(session, row, "public")
-    shown = [vars(one) for part in (sequel, *sequel.joined.values()) for one in part.names if one.names]
-    asked = members.roll_members(
-        session, [one.member_id for one in campaigns.participants(session, row.campaign_id)]
+    visible = [vars(name) for part in (sequel, *sequel.joined.values()) for name in part.names if name.names]
+    invited = members.roll_members(
+        session, [participant.member_id for participant in campaigns.participants(session, row.campaign_id)]
     )
     everyone = [
         *row.record["signatories"]["named"],
-        *({"member": one.member_id, "names": one.names} for one in asked),
+        *({"member": member.member_id, "names": member.names} for member in invited),
     ]
-    for language, text in words.items():
-        wrong = document.check_text(text, MAX_TEXT)
-        if wrong is None and (names := mentioned(text, shown, everyone)):
-            wrong = msg("%(name)s may not be named in public. Take the name out.", name=names[0])
-        if wrong is not None:
-            raise ValidationError([FieldError(f"text_{language}", wrong)])
+    for language, text in texts.items():
+        error = document.check_text(text, MAX_TEXT)
+        if error is None and (names := mentioned(text, visible, everyone)):
+            error = msg("%(name)s may not be named in public. Take the name out.", name=names[0])
+        if error is not None:
+            raise ValidationError([FieldError(f"text_{language}", error)])
 
 
 def is_named(session: Session, act: Actor, *, issue_id: str) -> bool:
-    """Whether the public page of a sealed letter names the acting member. Raises `NotFound`."""
+    """Return True if the letter's public page names the actor's member. May raise `NotFound`."""
     if service.issue(session, act, issue_id).sealed_at is None:
         return False
-    off = queries.unnamed(queries.notices(session, issue_id), "public")
+    removed = queries.unnamed(queries.notices(session, issue_id), "public")
     named = session.get_one(Issue, issue_id).record["signatories"]["named"]
-    return act.member_id in {one["member"] for one in named if one["consent"] == "public"} - off.keys()
+    return (
+        act.member_id
+        in {signatory["member"] for signatory in named if signatory["consent"] == "public"} - removed.keys()
+    )
 
 
 def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
-    """The acting member has its name taken off the public page, which says that one was; its approval stays.
+    """Remove the actor's member from the names on the public page. Its approval remains.
 
-    Raises `Conflict` where the page does not name it.
+    The page notes that a name was removed. Raise `Conflict` if it does not name the member.
     """
     require_permission(act, Permission.name_withdraw, about=step_up_binding(issue_id))
     row = db.lock(session, Issue, issue_id)
@@ -181,7 +193,7 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
 def _add(
     session: Session, act: Actor, row: Issue, kind: NoticeKind, text: Mapping[str, str], about: Sequence[str]
 ) -> None:
-    """The next entry under a letter that is locked."""
+    """Append the next notice. The caller must hold the lock on the issue."""
     number = len(queries.notices(session, row.id)) + 1
     session.add(
         Notice(

@@ -1,4 +1,4 @@
-"""What happened to a campaign until its letters: told alike by its page of figures and by the certificate."""
+"""A campaign's timeline up to its letters, shared by the statistics page and the certificate."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ from portal.signoffs import service as signoffs
 
 @dataclass(frozen=True)
 class Happening:
-    """Something that happened to the campaign."""
+    """An event in a campaign's timeline."""
 
     at: datetime
     what: LazyMessage
 
 
 def _moves(session: Session, act: Actor, campaign_id: str) -> list[tuple[datetime, str]]:
-    """When the campaign was taken to which stage, from the log, in order of time."""
-    found = log.entries(session, act, kind="campaigns:stage:moved", subject=campaign_id, limit=50)
-    return [(one.at, str(one.content["payload"]["to"])) for one in reversed(found) if one.content]
+    """Return the time and new stage of each stage change in the log, oldest first."""
+    entries = log.entries(session, act, kind="campaigns:stage:moved", subject=campaign_id, limit=50)
+    return [(entry.at, str(entry.content["payload"]["to"])) for entry in reversed(entries) if entry.content]
 
 
 def reached(session: Session, act: Actor, campaign: CampaignView) -> dict[str, datetime]:
-    """When each stage began that the campaign has been at; for staff."""
+    """Return the start time of each stage that the campaign has reached. For staff only."""
     first = {"outreach": campaign.created_at}
     return first | {stage: at for at, stage in _moves(session, act, campaign.id)}
 
@@ -44,20 +44,20 @@ def happenings(
     asked: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
 ) -> list[Happening]:
-    """Its beginning, invitations, revisions, votes and countersignatures, in order of time."""
-    found = [Happening(campaign.created_at, msg("Campaign set up"))]
-    found += [
+    """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first."""
+    events = [Happening(campaign.created_at, msg("Campaign set up"))]
+    events += [
         Happening(at, msg_plural("%(n)s member asked", "%(n)s members asked", n))
-        for at, n in Counter(one.invited_at for one in asked).items()
+        for at, n in Counter(participant.invited_at for participant in asked).items()
     ]
     for letter in drafting.letters_of(session, act, campaign_id=campaign.id):
-        found += [
-            Happening(one.published_at, msg("Revision %(n)s published", n=one.number))
-            for one in letter.revisions
+        events += [
+            Happening(revision.published_at, msg("Revision %(n)s published", n=revision.number))
+            for revision in letter.revisions
         ]
     for round_ in rounds:
-        found += _of_round(round_)
-    return sorted(found, key=lambda one: one.at)
+        events += _of_round(round_)
+    return sorted(events, key=lambda event: event.at)
 
 
 _CLOSED: Mapping[str, LazyMessage] = {
@@ -74,7 +74,7 @@ def _of_round(round_: signoffs.RoundView) -> Iterator[Happening]:
         yield Happening(round_.closed_at, msg(closed.msgid, n=round_.number))
     part = round_.countersigning
     if part and part.signatures:
-        last = max(one.at for one in part.signatures)
+        last = max(signature.at for signature in part.signatures)
         n = len(part.signatures)
         yield Happening(
             last, msg_plural("Countersigned by %(n)s officer", "Countersigned by %(n)s officers", n)

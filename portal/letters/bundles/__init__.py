@@ -1,1 +1,1 @@
-"""ZIP of everything about a letter."""
+"""Downloadable ZIP bundles of all files that belong to a letter."""

@@ -1,7 +1,7 @@
-"""Everything about a letter as one ZIP file whose bytes depend on nothing but what is in it. Pure.
+"""Build a letter's bundle as a reproducible ZIP file with a README.
 
-Files are stored and not deflated, in the order of their names, at one time of day: another zlib, another
-day or another computer gives the same bytes.
+Entries are stored uncompressed, sorted by name and given one fixed time, so the bytes do not depend on the
+zlib version, the date or the machine.
 """
 
 from __future__ import annotations
@@ -64,18 +64,21 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
 
 
 def safe_name(text: str, most: int = 60) -> str:
-    """*text* as a part of a file's name on any system: ASCII letters, digits, dot, hyphen, underscore."""
+    """Reduce *text* to a portable file name: ASCII letters, digits, dots, hyphens and underscores."""
     return _NOT_IN_NAMES.sub("-", text).strip("-.")[:most].rstrip("-.")
 
 
 def extension(file_name: str) -> str:
-    """The ending of a file's name as typed, if it is a plain one; with its dot, in small letters."""
-    found = re.search(r"\.([A-Za-z0-9]{1,8})$", file_name)
-    return f".{found[1].lower()}" if found else ""
+    """Return the file name's extension in lower case, with its dot, or "" unless it is alphanumeric."""
+    match = re.search(r"\.([A-Za-z0-9]{1,8})$", file_name)
+    return f".{match[1].lower()}" if match else ""
 
 
 def readme(reference: str, digests: Mapping[str, str], *, rehearsal: bool) -> bytes:
-    """What each file is and how to check, in English and Japanese; *digests* by path, as in the bundle."""
+    """Build the English and Japanese README that lists the files and explains how to verify them.
+
+    *digests* is keyed by path within the bundle.
+    """
     parts = [_in_language(reference, digests, language, rehearsal=rehearsal) for language in LANGUAGES]
     return ("\n" + "=" * 78 + "\n\n").join(parts).encode("utf-8")
 
@@ -87,10 +90,10 @@ def _in_language(reference: str, digests: Mapping[str, str], language: str, *, r
     lines = [said(msg("Everything about the letter %(reference)s", reference=reference)), ""]
     if rehearsal:
         lines += ["予行 / REHEARSAL", ""]
-    for folder, what in FOLDERS.items():
+    for folder, description in FOLDERS.items():
         paths = [path for path in digests if path.startswith(f"{folder}/")]
         if paths:
-            lines += [f"{folder}/", f"  {said(what)}"]
+            lines += [f"{folder}/", f"  {said(description)}"]
             lines += [f"    {path}\n      {said(_what(path))}\n      {digests[path]}" for path in paths]
             lines.append("")
     lines += [said(msg("How to check a letter")), ""]
@@ -124,13 +127,13 @@ _STEPS: Final = (
 
 
 def zipped(paths: Mapping[str, Callable[[], bytes]], at: datetime, told: Callable[[int, int], None]) -> bytes:
-    """The ZIP file of *paths* (each fetched when its turn comes), all dated *at* (UTC, to 2 seconds)."""
+    """Build the ZIP file, fetching each of *paths* in turn and dating it *at* (UTC, to 2 seconds)."""
     out = io.BytesIO()
     moment = (max(at.year, _EARLIEST), at.month, at.day, at.hour, at.minute, at.second // 2 * 2)
     with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as archive:
         for number, path in enumerate(sorted(paths)):
             told(number, len(paths))
             entry = zipfile.ZipInfo(path, date_time=moment)
-            entry.create_system, entry.external_attr = 3, 0o644 << 16  # as on Unix, wherever it is made
+            entry.create_system, entry.external_attr = 3, 0o644 << 16  # Unix attributes everywhere.
             archive.writestr(entry, paths[path]())
     return out.getvalue()

@@ -1,7 +1,7 @@
-"""The bundles of a letter, made by the worker: they collect the files that `bundle` puts together.
+"""The background task that collects a letter's files and passes them to `archive` to be zipped.
 
-One is for the association's files and a court's, with all there is; the other for a member: what it may pass
-on, and its own receipt.
+The staff bundle is complete, for the association's records or a court. A member's bundle holds what the
+member may share and its own receipt.
 """
 
 from __future__ import annotations
@@ -41,9 +41,9 @@ Fetch = Callable[[], bytes]
 
 
 def ask(session: Session, act: Actor, *, issue_id: str) -> str:
-    """Have everything about a sealed letter put together that the seat may have; the errand's id.
+    """Enqueue a task to bundle the files that the actor may read, and return its ID.
 
-    Raises `Conflict` before the letter is sealed.
+    Raise `Conflict` if the letter is not sealed yet.
     """
     require_permission(act, Permission.record_read if act.is_staff else Permission.issue_read)
     issue = service.issue(session, act, issue_id)
@@ -62,24 +62,24 @@ def ask(session: Session, act: Actor, *, issue_id: str) -> str:
 
 
 def bundler(house: Installation) -> Work:
-    """Collects with the rights of whoever asked; changes nothing."""
+    """Return the read-only task handler that builds a bundle with the requester's permissions."""
 
     def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
         issue, rehearsal, paths = db.read(collect, act, issue_id=payload["issue_id"], house=house)
-        # Their digests are in the README: so each is fetched twice, and never all are held at once.
+        # The README lists the digests. Fetch each file twice instead of holding them all in memory.
         digests = {path: digest_bytes(paths[path]()) for path in sorted(paths)}
         text = archive.readme(issue.reference, digests, rehearsal=rehearsal)
         paths[archive.README] = lambda: text
         progress.step(1)
-        assert issue.sealed_at is not None  # asked for sealed letters only
+        assert issue.sealed_at is not None  # Checked when the task was enqueued.
         data = archive.zipped(paths, issue.sealed_at, progress)
         progress(len(paths), len(paths))
         file = File(
             house.passing.put(data), f"{archive.safe_name(issue.reference)}.zip", "application/zip", len(data)
         )
-        said = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
-        return TaskResult(lambda _session, _act: said, file)
+        message = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        return TaskResult(lambda _session, _act: message, file)
 
     return make
 
@@ -87,7 +87,7 @@ def bundler(house: Installation) -> Work:
 def collect(
     session: Session, act: Actor, *, issue_id: str, house: Installation
 ) -> tuple[IssueView, bool, dict[str, Fetch]]:
-    """The issue, whether it is a rehearsal, and by path what fetches each file."""
+    """Return the issue, whether it is a rehearsal, and a function to fetch each file, by path."""
     issue = service.issue(session, act, issue_id)
     paths: dict[str, Fetch] = {}
     rehearsal = False
@@ -111,7 +111,7 @@ def _for_staff(session: Session, act: Actor, issue: IssueView, house: Installati
 
 
 def _for_member(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
-    """The exhibits, unless it left the campaign; its own receipt, if it answered."""
+    """Collect the exhibits unless the member left the campaign, and its receipt if it answered."""
     paths: dict[str, Fetch] = {}
     if campaigns.has_joined(session, issue.campaign_id, act.member_id):
         paths |= _exhibits(evidence.exhibits(session, issue.campaign_id), house, "exhibits")
@@ -138,10 +138,10 @@ def _edition(
     def workbook() -> bytes:
         return schedule_workbook(house.files.get(view.schedule_digest), issue.reserved_at)
 
-    found: dict[str, Fetch] = {}
+    paths: dict[str, Fetch] = {}
     if view.copy:
-        found[f"{name}/letter.{name}.archival.pdf"] = partial(house.files.get, view.copy.file_digest)
-    return found | {
+        paths[f"{name}/letter.{name}.archival.pdf"] = partial(house.files.get, view.copy.file_digest)
+    return paths | {
         f"{name}/letter.{name}.pdf": partial(house.files.get, view.file_digest),
         f"{name}/record.{name}.json": partial(_json, projection),
         f"{name}/schedule.{name}.csv": partial(house.files.get, view.schedule_digest),
@@ -150,15 +150,17 @@ def _edition(
 
 
 def _checking(session: Session, issue: IssueView, house: Installation) -> dict[str, Fetch]:
-    signed, one = log.latest_checkpoint(session), issue.editions[0]
-    vkey = one.projection["log"]["vkey"]
+    checkpoint, first_edition = log.latest_checkpoint(session), issue.editions[0]
+    vkey = first_edition.projection["log"]["vkey"]
     texts = {
         "letter.tlog-proof": verification.proof_of(session, issue.id),
-        "seal.pem": verification.seal_of(one.projection, partial(house.files.get, one.file_digest), house),
+        "seal.pem": verification.seal_of(
+            first_edition.projection, partial(house.files.get, first_edition.file_digest), house
+        ),
         "log.vkey": f"{vkey}\n",
-        "checkpoint.txt": signed.text if signed else "",
+        "checkpoint.txt": checkpoint.text if checkpoint else "",
     }
-    if vkey != house.log_key.vkey:  # changed since: the newest checkpoint may be signed by this one only
+    if vkey != house.log_key.vkey:  # After a key rotation, only the new key may sign the checkpoint.
         texts["log.now.vkey"] = f"{house.log_key.vkey}\n"
     if copies := [edition.copy.number for edition in issue.editions if edition.copy]:
         texts["letter.archival.tlog-proof"] = verification.proof_of(session, issue.id, copy=copies[0])
@@ -166,25 +168,25 @@ def _checking(session: Session, issue: IssueView, house: Installation) -> dict[s
 
 
 def _receipts(session: Session, act: Actor, issue: IssueView, house: Installation) -> dict[str, Fetch]:
-    """Every standing sign-off of the round with its log proof; numbered, and named as far as ASCII goes."""
-    found: dict[str, Fetch] = {}
-    standing = signoffs.current_signoffs(session, issue.round_id, act.at)
+    """Collect each current sign-off with its log proof, named by roll position and ASCII member name."""
+    paths: dict[str, Fetch] = {}
+    current = signoffs.current_signoffs(session, issue.round_id, act.at)
     for number, line in enumerate(signoffs.roll(session, issue.round_id), start=1):
-        if (signoff := standing.get(line.member_id)) is None:
+        if (signoff := current.get(line.member_id)) is None:
             continue
         name = archive.safe_name(f"{number:03d}-{line.names.get('en', '')}")
         proof = signoffs.proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
         document = proof or signoffs.receipt(session, act, signoff_id=signoff.id).document
-        found[f"association/receipts/{name}.json"] = partial(_json, document)
-    return found
+        paths[f"association/receipts/{name}.json"] = partial(_json, document)
+    return paths
 
 
-def _exhibits(shown: Iterable[evidence.ExhibitView], house: Installation, folder: str) -> dict[str, Fetch]:
+def _exhibits(exhibits: Iterable[evidence.ExhibitView], house: Installation, folder: str) -> dict[str, Fetch]:
     return {
-        f"{folder}/exhibit-{one.number:03d}{archive.extension(one.file_name)}": partial(
-            house.files.get, one.sha256
+        f"{folder}/exhibit-{exhibit.number:03d}{archive.extension(exhibit.file_name)}": partial(
+            house.files.get, exhibit.sha256
         )
-        for one in shown
+        for exhibit in exhibits
     }
 
 

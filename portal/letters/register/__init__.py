@@ -1,1 +1,1 @@
-"""What followed an issued letter."""
+"""Events after a letter is issued: supplements, notices and withdrawals."""

@@ -1,6 +1,7 @@
-"""What came after a letter was sealed, as the holder of one edition is told it. Pure.
+"""The addenda of a sealed letter, as disclosed to the holder of one edition.
 
-Public page, check page, command line and press statement all speak from one `Sequel`, so they cannot differ.
+The public page, the verification page, the command line and the press statement all use one `LetterAddenda`,
+so they cannot disagree.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from portal.core.i18n.messages import LazyMessage, in_languages, msg, msg_plural
 
 
 def have_withdrawn(n: int) -> LazyMessage:
-    """That a letter has fewer members behind it than it says."""
+    """Return the message that *n* members have withdrawn since the letter was numbered."""
     return msg_plural(
         "%(n)s member has withdrawn its approval since the letter got its number.",
         "%(n)s members have withdrawn their approval since the letter got its number.",
@@ -25,7 +26,7 @@ def have_withdrawn(n: int) -> LazyMessage:
 
 @dataclass(frozen=True)
 class Name:
-    """A line of the edition's signatories; ``names`` is None where the company had it taken off. UTC."""
+    """A signatory in an edition. ``names`` is None if the company had them removed. Times are UTC."""
 
     names: Mapping[str, str] | None
     recorded: bool = False
@@ -35,7 +36,7 @@ class Name:
 
 @dataclass(frozen=True)
 class Entry:
-    """An entry under the letter: ``correction``, ``withdrawal`` or ``unnaming``, of so many ``members``."""
+    """A ``correction``, ``withdrawal`` or ``unnaming`` notice, and how many ``members`` it concerns."""
 
     number: int
     kind: str
@@ -45,9 +46,9 @@ class Entry:
 
     @property
     def sentence(self) -> LazyMessage:
-        """What it says."""
+        """The notice as a message."""
         text = in_languages(self.text)
-        said = {
+        detail = {
             "correction": msg("Correction: %(text)s", text=text),
             "withdrawal": msg_plural(
                 "The association no longer speaks for %(n)s member that withdrew. %(text)s",
@@ -64,13 +65,13 @@ class Entry:
             "Register entry %(n)s of %(day)s (UTC). %(said)s",
             n=self.number,
             day=on(self.at.date()),
-            said=said,
+            said=detail,
         )
 
 
 @dataclass(frozen=True)
 class Related:
-    """Another letter; ``sequel`` is None where the reader is told no more than that it was issued."""
+    """A related letter. ``sequel`` is None if the reader may know only that it was issued."""
 
     reference: str
     stands: bool
@@ -79,10 +80,10 @@ class Related:
 
 @dataclass(frozen=True)
 class Sequel:
-    """How a letter stands that ``signed`` members approved, of whom ``gone`` have withdrawn since.
+    """The current status of a letter that ``signed`` members approved, of whom ``gone`` have withdrawn.
 
-    ``first`` is the letter that it supplements, ``supplements`` those by which members joined it.
-    A supplement ``stands`` only while its letter does.
+    ``first`` is the letter that this one supplements, and ``supplements`` are the letters through which
+    members joined it. ``stands`` means in force; a supplement is in force only while its letter is.
     """
 
     signed: int = 0
@@ -95,45 +96,51 @@ class Sequel:
 
     @property
     def joined(self) -> dict[str, Sequel]:
-        """The supplements that count, by reference."""
-        return {one.reference: one.sequel for one in self.supplements if one.sequel and one.stands}
+        """The supplements that are in force and visible to the reader, by reference."""
+        return {
+            supplement.reference: supplement.sequel
+            for supplement in self.supplements
+            if supplement.sequel and supplement.stands
+        }
 
     @property
     def total(self) -> int:
-        """How many members stand behind it now."""
-        return self.signed - self.gone + sum(one.total for one in self.joined.values())
+        """The number of members that currently support the letter."""
+        return self.signed - self.gone + sum(supplement.total for supplement in self.joined.values())
 
     @property
     def backers(self) -> list[Mapping[str, str]]:
-        """Those of them that are named: in the letter's order, then in that of each supplement."""
-        own = [one.names for one in self.names if one.names and one.withdrew_at is None]
-        return own + [names for one in self.joined.values() for names in one.backers]
+        """The names of the current, named supporters: the letter's in order, then each supplement's."""
+        current = [
+            signatory.names for signatory in self.names if signatory.names and signatory.withdrew_at is None
+        ]
+        return current + [names for supplement in self.joined.values() for names in supplement.backers]
 
     def sentences(self, *, withdrawals: bool = False) -> list[LazyMessage]:
-        """All of it in words; with *withdrawals* also that members withdrew, where nothing else says so."""
-        said = [*self._of_first(), *self.own(withdrawals=withdrawals), *self._of_supplements()]
+        """Describe the addenda as messages. Set *withdrawals* if they are not reported elsewhere."""
+        messages = [*self._of_first(), *self.own(withdrawals=withdrawals), *self._of_supplements()]
         if self.stands and (self.gone or self.joined):
-            said.append(
+            messages.append(
                 msg_plural(
                     "%(n)s member stands behind it now.", "%(n)s members stand behind it now.", self.total
                 )
             )
-        return said
+        return messages
 
     def as_json(self) -> dict[str, Any]:
-        """For programs; times in RFC 3339, UTC."""
+        """Return the addenda as JSON, with times in RFC 3339 (UTC)."""
         return {
             "members_now": self.total if self.stands else 0,
             "supplement_to": self.first.reference if self.first else None,
             "supplements": [
                 {
-                    "reference": one.reference,
-                    "stands": one.stands,
-                    "members": one.sequel and one.sequel.signed,
+                    "reference": supplement.reference,
+                    "stands": supplement.stands,
+                    "members": supplement.sequel and supplement.sequel.signed,
                 }
-                for one in self.supplements
+                for supplement in self.supplements
             ],
-            "entries": [{**vars(one), "at": f"{one.at:%Y-%m-%dT%H:%M:%SZ}"} for one in self.notices],
+            "entries": [{**vars(notice), "at": f"{notice.at:%Y-%m-%dT%H:%M:%SZ}"} for notice in self.notices],
         }
 
     def _of_first(self) -> Iterator[LazyMessage]:
@@ -145,26 +152,26 @@ class Sequel:
                 yield msg("%(reference)s no longer stands.", reference=self.first.reference)
 
     def own(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
-        """What is said of this letter alone, without those it is tied to."""
+        """Yield the messages about this letter only, excluding related letters."""
         if withdrawals and self.gone:
             yield have_withdrawn(self.gone)
-        yield from (one.sentence for one in self.notices)
+        yield from (notice.sentence for notice in self.notices)
 
     def _of_supplements(self) -> Iterator[LazyMessage]:
-        for one in self.supplements:
-            which = {"reference": one.reference}
-            if not one.stands:
-                yield msg("The supplement %(reference)s no longer stands.", **which)
-            elif one.sequel is None:
+        for supplement in self.supplements:
+            params = {"reference": supplement.reference}
+            if not supplement.stands:
+                yield msg("The supplement %(reference)s no longer stands.", **params)
+            elif supplement.sequel is None:
                 yield msg(
-                    "The supplement %(reference)s is issued; it is not published, nor counted here.", **which
+                    "The supplement %(reference)s is issued; it is not published, nor counted here.", **params
                 )
             else:
                 yield msg_plural(
                     "%(n)s more member joined by the supplement %(reference)s.",
                     "%(n)s more members joined by the supplement %(reference)s.",
-                    one.sequel.signed,
-                    **which,
+                    supplement.sequel.signed,
+                    **params,
                 )
-                for said in one.sequel.own(withdrawals=True):
-                    yield msg("Of %(reference)s: %(said)s", said=said, **which)
+                for message in supplement.sequel.own(withdrawals=True):
+                    yield msg("Of %(reference)s: %(said)s", said=message, **params)

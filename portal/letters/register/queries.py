@@ -1,4 +1,4 @@
-"""Reads from the register what came after a letter (for this room; access is the caller's)."""
+"""Queries for a letter's supplements and notices. Internal to this package; the caller checks access."""
 
 from __future__ import annotations
 
@@ -18,52 +18,58 @@ from portal.signoffs import tally
 
 
 def sequel_of(session: Session, row: Issue, edition: str) -> Sequel:
-    """What the holder of this edition of a sealed letter is told."""
+    """Build the addenda that the holder of this edition of a sealed letter may see."""
     projection = session.get_one(Edition, (row.id, edition)).projection
-    gone = {one.member_id: one.at for one in tally.withdrawn_since(session, row.round_id)}
+    withdrawn = {signoff.member_id: signoff.at for signoff in tally.withdrawn_since(session, row.round_id)}
     entered = notices(session, row.id)
     first = numbered(session, projection["supplements"]["reference"]) if "supplements" in projection else None
     return Sequel(
         signed=projection["signatories"]["total"],
-        gone=len(gone),
-        names=tuple(_names(row, projection, gone, unnamed(entered, edition))),
+        gone=len(withdrawn),
+        names=tuple(_names(row, projection, withdrawn, unnamed(entered, edition))),
         notices=tuple(
-            Entry(one.number, one.kind.value, one.at, one.text, len(one.members)) for one in entered
+            Entry(notice.number, notice.kind.value, notice.at, notice.text, len(notice.members))
+            for notice in entered
         ),
-        supplements=tuple(_related(session, one, edition) for one in supplements(session, row)),
+        supplements=tuple(_related(session, supplement, edition) for supplement in supplements(session, row)),
         first=Related(first.reference, first.state in STANDING) if first else None,
         stands=row.state in STANDING and (first is None or first.state in STANDING),
     )
 
 
 def numbered(session: Session, reference: str) -> Issue:
-    """The letter of a reference that a record names."""
+    """Return the issue with a reference taken from a record. It must exist."""
     return session.scalars(sa.select(Issue).where(Issue.reference == reference)).one()
 
 
 def notices(session: Session, issue_id: str) -> Sequence[Notice]:
-    """The entries under a letter, oldest first."""
+    """Return a letter's notices, oldest first."""
     return session.scalars(sa.select(Notice).where(Notice.issue_id == issue_id).order_by(Notice.number)).all()
 
 
 def unnamed(entered: Sequence[Notice], edition: str) -> dict[str, datetime]:
-    """Whose name was taken off, and when; the addressee still knows them."""
+    """Return when each member had its name removed. This applies only to the public edition."""
     if edition != "public":
         return {}
-    return {member: one.at for one in entered if one.kind is NoticeKind.unnaming for member in one.members}
+    return {
+        member: notice.at
+        for notice in entered
+        if notice.kind is NoticeKind.unnaming
+        for member in notice.members
+    }
 
 
 def supplements(session: Session, row: Issue) -> Sequence[Issue]:
-    """The sealed supplements to a letter, oldest first."""
+    """Return a letter's sealed supplements, oldest first."""
     ids = follow_ups.supplements_of(session, row.campaign_id, row.reference)
     query = sa.select(Issue).where(Issue.letter_id.in_(ids), Issue.sealed_at.is_not(None))
     return session.scalars(query.order_by(Issue.reserved_at, Issue.reference)).all() if ids else ()
 
 
 def supplemented(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
-    """A supplement's record of its letter: reference, date, and how many stand behind it so far.
+    """Return a supplement's record of its letter: the reference, date and number of supporters so far.
 
-    Raises `Conflict` where that letter no longer stands.
+    Raise `Conflict` if that letter is no longer in force.
     """
     sequel = sequel_of(session, numbered(session, first["reference"]), "addressee")
     if not sequel.stands:
@@ -71,26 +77,30 @@ def supplemented(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
     return {
         **first,
         "before": sequel.total,
-        "withdrawn": sequel.gone + sum(one.gone for one in sequel.joined.values()),
+        "withdrawn": sequel.gone + sum(supplement.gone for supplement in sequel.joined.values()),
     }
 
 
 def _related(session: Session, row: Issue, edition: str) -> Related:
-    told = edition != "public" or row.published_at is not None
-    return Related(row.reference, row.state in STANDING, sequel_of(session, row, edition) if told else None)
+    is_visible = edition != "public" or row.published_at is not None
+    return Related(
+        row.reference, row.state in STANDING, sequel_of(session, row, edition) if is_visible else None
+    )
 
 
 def _names(
-    row: Issue, projection: Mapping[str, Any], gone: Mapping[str, datetime], off: Mapping[str, datetime]
+    row: Issue, projection: Mapping[str, Any], gone: Mapping[str, datetime], removed: Mapping[str, datetime]
 ) -> Iterator[Name]:
-    # Only the full record says whose a line is; it is large, and not read while nothing has happened.
-    whose = (
-        {one["signoff"]: one["member"] for one in row.record["signatories"]["named"]} if gone or off else {}
+    # Only the full record maps lines to members. It is large, so load it only when needed.
+    member_ids = (
+        {signatory["signoff"]: signatory["member"] for signatory in row.record["signatories"]["named"]}
+        if gone or removed
+        else {}
     )
-    for one in projection["signatories"]["named"]:
-        member = whose[one["signoff"]] if whose else ""
-        # A line without its name says nothing else: its place in the sealed file would tell whose it is.
-        if member in off:
-            yield Name(None, unnamed_at=off[member])
+    for signatory in projection["signatories"]["named"]:
+        member = member_ids[signatory["signoff"]] if member_ids else ""
+        # Omit the other details of a removed name, which could identify its line in the sealed file.
+        if member in removed:
+            yield Name(None, unnamed_at=removed[member])
         else:
-            yield Name(one["names"], bool(one.get("recorded")), gone.get(member))
+            yield Name(signatory["names"], bool(signatory.get("recorded")), gone.get(member))

@@ -1,7 +1,7 @@
-"""Members that withdrew after the letter had its number: what the register says of it, and to whom.
+"""Report the members that withdrew after a letter's reference was assigned.
 
-The letter's bytes never change. What is said is within what the member agreed to when it signed: an edition
-names those that it names in print; of the others it only says how many there are.
+The letter's bytes never change. Disclosure follows the consent that each member gave when signing: an edition
+names the withdrawn members that it prints, and only counts the others.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from portal.signoffs.dto import SignoffView
 
 @dataclass(frozen=True)
 class Withdrawal:
-    """A member that an edition names, as printed, and when (UTC) it withdrew."""
+    """A withdrawn member's names as printed in an edition, and the time (UTC) of its withdrawal."""
 
     names: Mapping[str, str]
     at: datetime
@@ -35,28 +35,31 @@ class Withdrawal:
 
 @dataclass(frozen=True)
 class Withdrawn:
-    """How many of a letter's members have withdrawn since it has its number, and those that may be named."""
+    """The number of members that withdrew after the letter was numbered, and those that may be named."""
 
     total: int = 0
     named: tuple[Withdrawal, ...] = ()
 
     @property
     def sentence(self) -> LazyMessage:
-        """That the letter has fewer members behind it than it says."""
+        """The message that reports the number of withdrawals."""
         return have_withdrawn(self.total)
 
     def as_json(self) -> dict[str, Any]:
-        """For programs; times in RFC 3339, UTC."""
+        """Return the summary as JSON, with times in RFC 3339 (UTC)."""
         named = [
-            {"names": dict(one.names), "at": one.at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")}
-            for one in self.named
+            {
+                "names": dict(withdrawal.names),
+                "at": withdrawal.at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+            }
+            for withdrawal in self.named
         ]
         return {"total": self.total, "named": named}
 
 
 @dataclass(frozen=True)
 class Departure:
-    """A withdrawal as staff sees it: the company, its act and its reason."""
+    """A withdrawal as staff see it: the company, its sign-off and its reason."""
 
     names: Mapping[str, str]
     signoff_id: str
@@ -65,37 +68,44 @@ class Departure:
 
 
 def shown_in(edition: Edition, record: Mapping[str, Any], gone: Sequence[SignoffView]) -> Withdrawn:
-    """What whoever holds *edition* is told of the withdrawals *gone*; *record* is the full record."""
-    signed = {one["member"]: one for one in record["signatories"]["named"]}
+    """Summarize the withdrawals *gone* for the holder of *edition*. *record* is the full record."""
+    signed = {signatory["member"]: signatory for signatory in record["signatories"]["named"]}
     return Withdrawn(
         len(gone),
         tuple(
-            Withdrawal(signed[one.member_id]["names"], one.at)
-            for one in gone
-            if Consent(signed[one.member_id]["consent"]) in SHOWN[edition]
+            Withdrawal(signed[signoff.member_id]["names"], signoff.at)
+            for signoff in gone
+            if Consent(signed[signoff.member_id]["consent"]) in SHOWN[edition]
         ),
     )
 
 
 def of_edition(session: Session, row: Issue, edition: str) -> Withdrawn:
-    """What whoever holds this edition is told (for this room)."""
-    gone = tally.withdrawn_since(session, row.round_id)
-    if not gone:
+    """Return the withdrawals as the holder of this edition may see them. Internal to this package."""
+    withdrawn = tally.withdrawn_since(session, row.round_id)
+    if not withdrawn:
         return Withdrawn()
-    off = queries.unnamed(queries.notices(session, row.id), edition)
-    shown = shown_in(Edition(edition), row.record, [one for one in gone if one.member_id not in off])
-    return replace(shown, total=len(gone))
+    removed = queries.unnamed(queries.notices(session, row.id), edition)
+    summary = shown_in(
+        Edition(edition), row.record, [signoff for signoff in withdrawn if signoff.member_id not in removed]
+    )
+    return replace(summary, total=len(withdrawn))
 
 
 def departures(session: Session, act: Actor, *, issue_id: str) -> tuple[tuple[Departure, ...], bool]:
-    """For staff: who withdrew, oldest first, and whether the quorum would be there without them."""
+    """Return the withdrawals, oldest first, and whether the quorum holds without them. For staff only."""
     require_permission(act, Permission.record_read)
     row = session.get(Issue, issue_id)
     if row is None:
         raise NotFound
-    gone = tally.withdrawn_since(session, row.round_id)
-    if not gone:
+    withdrawn = tally.withdrawn_since(session, row.round_id)
+    if not withdrawn:
         return (), True
     names = {line.member_id: line.names for line in tally.roll(session, row.round_id)}
-    found = tuple(Departure(names[one.member_id], one.id, one.at, str(one.act["reason"])) for one in gone)
-    return found, tally.holds_without(session, row.round_id, {one.member_id for one in gone}, act.at)
+    details = tuple(
+        Departure(names[signoff.member_id], signoff.id, signoff.at, str(signoff.act["reason"]))
+        for signoff in withdrawn
+    )
+    return details, tally.holds_without(
+        session, row.round_id, {signoff.member_id for signoff in withdrawn}, act.at
+    )

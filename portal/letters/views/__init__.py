@@ -1,4 +1,7 @@
-"""Pages for issuing, downloading and verifying letters. Importing a module adds its routes to the blueprint."""
+"""Pages for issuing, downloading and verifying letters.
+
+Importing a module adds its routes to the blueprint.
+"""
 
 from portal.letters.views import letterhead, letters
 from portal.letters.views.base import bp

@@ -1,4 +1,4 @@
-"""What the pages of this room share: their blueprint, and the installation's keys and files."""
+"""The blueprint for the letter pages, and access to the installation's keys and files."""
 
 from __future__ import annotations
 
@@ -12,5 +12,5 @@ bp = Blueprint("letters", __name__)
 
 
 def house() -> Installation:
-    """The keys and files that `portal.app` opened."""
+    """Return the keys and file stores that `portal.app` opened."""
     return cast("House", current_app.extensions["rensho-house"])

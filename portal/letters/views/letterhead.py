@@ -1,4 +1,4 @@
-"""The page on which the association gives its logo and the picture of its seal."""
+"""Pages for uploading the association's logo and stamp."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class LetterheadForm(Form):
-    """New pictures, and which of the present ones no longer stand on letters."""
+    """Upload or remove the logo and the stamp."""
 
     logo = FileField(_l("Logo"))
     no_logo = BooleanField(_l("Letters have no logo any more."))
@@ -33,25 +33,29 @@ class LetterheadForm(Form):
 
     @property
     def given(self) -> dict[str, bytes]:
-        """The files that were chosen, by part."""
+        """The uploaded files, by image name."""
         return {part: self[part].data.read() for part in letterhead.SIZES if self[part].data}
 
     @property
     def removed(self) -> frozenset[str]:
-        """The parts that were ticked away."""
+        """The names of the images marked for removal."""
         return frozenset(part for part in letterhead.SIZES if self[f"no_{part}"].data)
 
 
 @route(bp, "/association/letterhead", Permission.association_edit, methods=("GET", "POST"))
 def head() -> ResponseReturnValue:
-    """Logo and seal, as they are printed on letters."""
+    """Show and update the logo and stamp that are printed on letters."""
     act, form = current_actor(), LetterheadForm()
     problems: Sequence[FieldError] = ()
     if form.validate_on_submit():
-        given = form.given
+        uploads = form.given
         try:
             db.run(
-                letterhead.change, act, given=given, removed=form.removed - set(given), files=house().files
+                letterhead.change,
+                act,
+                given=uploads,
+                removed=form.removed - set(uploads),
+                files=house().files,
             )
         except ValidationError as error:
             problems = error.problems
@@ -67,6 +71,6 @@ def head() -> ResponseReturnValue:
 
 @route(bp, "/association/letterhead.png", Permission.member_read)
 def head_picture() -> ResponseReturnValue:
-    """Logo and seal, as they are printed."""
+    """Return a PNG preview of the logo and stamp."""
     data = db.read(letterhead.picture, current_actor(), files=house().files)
     return Response(data, mimetype="image/png")

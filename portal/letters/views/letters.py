@@ -1,4 +1,4 @@
-"""Pages of the issued letter: issuing, downloading, and checking by anyone."""
+"""Pages for issuing and downloading a letter, and the public verification pages."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class IssueForm(StepUpForm):
-    """Issue the carried letter."""
+    """Confirm that a carried letter should be issued."""
 
     permission = Permission.letter_issue
 
@@ -53,49 +53,49 @@ class WithdrawForm(StepUpForm):
 
 
 class VerifyForm(Form):
-    """A file to check."""
+    """Upload a file for verification."""
 
     file = FileField(_l("The letter’s PDF"), validators=[FileRequired(_l("Choose the PDF first."))])
 
 
 class ReferenceForm(Form):
-    """A reference to look up."""
+    """Look up a letter by its reference."""
 
     class Meta(Form.Meta):
-        csrf = False  # a plain GET that changes nothing
+        csrf = False  # A read-only GET form.
 
     reference = StringField(_l("Reference"), validators=[Length(max=40)])
 
 
-# --- before it is issued --------------------------------------------------------------------------
+# --- Drafts ---
 
 
 @route(bp, "/rounds/<round_id>/draft/<edition>", Permission.countersignature_read, methods=("GET", "POST"))
 def draft(round_id: str, edition: str) -> ResponseReturnValue:
-    """The letter as it would look now (PDF); a long one is asked for, and set by the worker."""
+    """Download a draft PDF of the letter. A long draft is rendered by a background task on request."""
     act = current_actor()
     if request.method == "POST":
-        errand_id = db.run(preview.ask, act, round_id=round_id, edition=edition)
-        return redirect(url_for("errands.show", errand_id=errand_id), 303)
+        task_id = db.run(preview.ask, act, round_id=round_id, edition=edition)
+        return redirect(url_for("errands.show", errand_id=task_id), 303)
     works = db.read(preview.works_listed, act, round_id=round_id)
     if works > preview.AT_ONCE:
         return render_template("letters/draft.html", round_id=round_id, edition=edition, works=works)
-    made = preview.draft(act, round_id=round_id, edition=edition, house=house())
+    rendered = preview.draft(act, round_id=round_id, edition=edition, house=house())
     return send_file(
-        io.BytesIO(made.pdf),
+        io.BytesIO(rendered.pdf),
         mimetype=preview.MIMETYPE,
         as_attachment=True,
-        download_name=made.name,
+        download_name=rendered.name,
         max_age=0,
     )
 
 
-# --- issuing --------------------------------------------------------------------------------------
+# --- Issuing ---
 
 
 @route(bp, "/letters/<letter_id>/issue", Permission.letter_issue, methods=("GET", "POST"))
 def reserve(letter_id: str) -> ResponseReturnValue:
-    """Issue a carried and countersigned letter: asks once, then reserves; the worker seals."""
+    """Ask for confirmation, then reserve a carried and countersigned letter for the worker to seal."""
     form = IssueForm().binds(letter_id)
     problem = None
     if form.validate_on_submit():
@@ -118,18 +118,23 @@ def reserve(letter_id: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>", Permission.issue_read)
 def show(issue_id: str) -> ResponseReturnValue:
-    """An issued letter: how far it is, its editions, its files."""
+    """Show an issued letter's state, editions and files."""
     return _show(issue_id, WithdrawForm().binds(issue_id))
 
 
 def _show(issue_id: str, form: WithdrawForm, problems: tuple[FieldError, ...] = ()) -> str:
     act = current_actor()
     issue = db.read(service.issue, act, issue_id)
-    editions = [one for one in issue.editions if db.read(service.may_read, act, issue_id, one.edition)]
+    editions = [
+        edition for edition in issue.editions if db.read(service.may_read, act, issue_id, edition.edition)
+    ]
     sealing = db.read(lambda s, _a: tasks.by_key(s, issuance.seal_key(issue_id)), act)
     gone, holds = db.read(withdrawals.departures, act, issue_id=issue_id) if act.is_staff else ((), True)
     if act.may(Permission.letter_withdraw) and (later := db.read(service.successors, act, issue_id=issue_id)):
-        form.successor.choices = [("", _l("No other letter")), *((one, one) for one in later)]
+        form.successor.choices = [
+            ("", _l("No other letter")),
+            *((reference, reference) for reference in later),
+        ]
     return render_template(
         "letters/show.html",
         issue=issue,
@@ -145,7 +150,7 @@ def _show(issue_id: str, form: WithdrawForm, problems: tuple[FieldError, ...] = 
 
 
 def _since(issue_id: str) -> dict[str, object]:
-    """What came after a sealed letter; a member is told what the public is."""
+    """Return the template context for a letter's addenda. Members see the public edition's."""
     act = current_actor()
     page = db.read(service.as_if_published, act, issue_id=issue_id)
     return {
@@ -159,7 +164,7 @@ def _since(issue_id: str) -> dict[str, object]:
 
 @route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))
 def publish(issue_id: str) -> ResponseReturnValue:
-    """Put the public edition on the public page."""
+    """Publish the public edition."""
     issue = db.run(service.publish, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
         msg("%(reference)s is published.", reference=issue.reference), "letters.show", issue_id=issue_id
@@ -168,7 +173,7 @@ def publish(issue_id: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/withdraw", Permission.letter_withdraw, methods=("POST",))
 def withdraw(issue_id: str) -> ResponseReturnValue:
-    """Say in the register that the letter no longer stands."""
+    """Mark the letter as withdrawn or superseded in the register."""
     form = WithdrawForm().binds(issue_id)
     if not form.validate_on_submit():
         return _show(issue_id, form), 422
@@ -186,17 +191,17 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
         return _show(issue_id, form, keep_problems(form, error)), 422
     except PortalError as error:
         return _show(issue_id, form, (FieldError("", error.sentence),)), error.status
-    said = msg("%(reference)s is withdrawn.", reference=issue.reference)
+    message = msg("%(reference)s is withdrawn.", reference=issue.reference)
     if issue.successor:
-        said = msg("This letter was superseded by a later one.")
-    return flash_and_redirect(said, "letters.show", issue_id=issue_id)
+        message = msg("This letter was superseded by a later one.")
+    return flash_and_redirect(message, "letters.show", issue_id=issue_id)
 
 
 @route(bp, "/issues/<issue_id>/<edition>/<kind>", Permission.issue_read)
 def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
-    """A file of an edition: ``letter.pdf``, ``record.json``, ``schedule.csv``, ``proof``.
+    """Download an edition's ``letter.pdf``, ``record.json``, ``schedule.csv`` or ``proof``.
 
-    And of its latest archival copy: ``archival.pdf``, ``archival.proof``.
+    ``archival.pdf`` and ``archival.proof`` refer to its latest archival copy.
     """
     view, projection = db.read(service.edition, current_actor(), issue_id=issue_id, name=edition)
     reference = projection["reference"]
@@ -232,7 +237,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/certificate.pdf", Permission.record_read)
 def certificate(issue_id: str) -> ResponseReturnValue:
-    """The certificate of approval, for the association's files."""
+    """Download the certificate of approval, for the association's records."""
     from portal.letters.pdf.certificate import certificate_pdf
 
     record = db.read(service.full_record_of, current_actor(), issue_id)
@@ -248,17 +253,17 @@ def certificate(issue_id: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/bundle", Permission.issue_read, methods=("POST",))
 def make_bundle(issue_id: str) -> ResponseReturnValue:
-    """Have everything about the letter put together that the reader may have."""
-    errand_id = db.run(bundle_tasks.ask, current_actor(), issue_id=issue_id)
-    return redirect(url_for("errands.show", errand_id=errand_id), 303)
+    """Enqueue a ZIP bundle of the letter's files that the user may read."""
+    task_id = db.run(bundle_tasks.ask, current_actor(), issue_id=issue_id)
+    return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
-# --- checking, by anyone --------------------------------------------------------------------------
+# --- Public verification ---
 
 
 @public(bp, "/verify", methods=("GET", "POST"), most_bytes=verification.MAX_UPLOAD)
 def verify() -> ResponseReturnValue:
-    """Drop a PDF or type the reference; the file never leaves the check."""
+    """Verify an uploaded PDF or look up a reference. The upload is used for nothing else."""
     form = VerifyForm()
     lookup = ReferenceForm(request.args)
     checked = None
@@ -275,7 +280,7 @@ def verify() -> ResponseReturnValue:
 
 @public(bp, "/verify/<reference>")
 def verify_reference(reference: str) -> ResponseReturnValue:
-    """Where the QR code of a letter leads."""
+    """Show the register entry for a reference. A letter's QR code links here."""
     entry = verification.look_up(current_actor(), reference)
     page = render_template(
         "letters/verify.html",
@@ -290,11 +295,11 @@ def verify_reference(reference: str) -> ResponseReturnValue:
 
 @public(bp, "/verify/seal.pem")
 def seal_pem() -> ResponseReturnValue:
-    """The seal's certificate, for checking offline."""
+    """Return the seal's certificate, for offline verification."""
     return Response(house().sealer.pem(), mimetype="application/x-pem-file")
 
 
 @public(bp, "/verify/log.vkey")
 def log_vkey() -> ResponseReturnValue:
-    """The log's verifier key, for checking offline."""
+    """Return the log's verifier key, for offline verification."""
     return Response(house().log_key.vkey + "\n", mimetype="text/plain")
