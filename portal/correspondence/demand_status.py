@@ -1,6 +1,6 @@
-"""The response clock: what was demanded, by when, and how the addressee's answers stand. Pure.
+"""Track a letter's demands against their deadlines and the addressee's responses.
 
-Nothing here is stored: a demand is overdue because a day has passed without an answer to it.
+The status is computed, not stored: a demand becomes overdue when its deadline passes without an answer.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from portal.drafting.text.markup import plain
 
 
 class Assessment(StrEnum):
-    """What a response does about one demand."""
+    """How a response addresses one demand."""
 
     met = "met"
     partly = "partly"
@@ -25,7 +25,7 @@ class Assessment(StrEnum):
 
 @dataclass(frozen=True)
 class Demand:
-    """One numbered demand of a letter: its text by language, and the day by which it is asked for."""
+    """A numbered demand in a letter: its text by language, and its deadline."""
 
     number: int
     text: Mapping[str, str]
@@ -34,7 +34,7 @@ class Demand:
 
 @dataclass(frozen=True)
 class Answer:
-    """One response, as the clock needs it: when it came (UTC), and its assessment by demand number."""
+    """The time (UTC) when a response was received, and its assessments by demand number."""
 
     received_at: datetime
     assessed: Mapping[int, Assessment]
@@ -42,10 +42,10 @@ class Answer:
 
 @dataclass(frozen=True)
 class Standing:
-    """How one demand stands on a day.
+    """The status of one demand on a given day.
 
-    ``days_left`` is negative once the deadline has passed, and None without one; ``overdue`` only
-    while nothing has answered the demand.
+    ``days_left`` is negative after the deadline, and None if there is none. ``overdue`` is True only while
+    the demand is unanswered.
     """
 
     demand: Demand
@@ -56,7 +56,7 @@ class Standing:
 
 
 def demands_of(record: Mapping[str, Any]) -> tuple[Demand, ...]:
-    """The demands in a record or projection (``rensho/letter/1``), by number; their words without marks."""
+    """Return the demands in a ``rensho/letter/1`` record or projection, in order and without markup."""
     texts: dict[int, dict[str, str]] = {}
     deadlines: dict[int, date | None] = {}
     for language, sections in record["sections"].items():
@@ -71,10 +71,10 @@ def demands_of(record: Mapping[str, Any]) -> tuple[Demand, ...]:
 
 
 def standing(demands: Iterable[Demand], answers: Sequence[Answer], today: date) -> tuple[Standing, ...]:
-    """How each demand stands on *today*, a day where the association is.
+    """Return the status of each demand on *today*, a date in the association's time zone.
 
-    The latest response that says something about a demand counts; one that leaves it unanswered does
-    not undo an earlier one. The day of the deadline itself is still in time.
+    The latest response that addresses a demand counts; one that leaves it unanswered does not override an
+    earlier one. The day of the deadline is still on time.
     """
     ordered = sorted(answers, key=lambda answer: answer.received_at)
     return tuple(_standing(demand, ordered, today) for demand in demands)
@@ -83,9 +83,9 @@ def standing(demands: Iterable[Demand], answers: Sequence[Answer], today: date) 
 def _standing(demand: Demand, ordered: Sequence[Answer], today: date) -> Standing:
     assessment, answered_at = Assessment.unanswered, None
     for answer in ordered:
-        given = answer.assessed.get(demand.number, Assessment.unanswered)
-        if given is not Assessment.unanswered:
-            assessment, answered_at = given, answer.received_at
+        assessed = answer.assessed.get(demand.number, Assessment.unanswered)
+        if assessed is not Assessment.unanswered:
+            assessment, answered_at = assessed, answer.received_at
     days_left = None if demand.deadline is None else (demand.deadline - today).days
     overdue = days_left is not None and days_left < 0 and assessment is Assessment.unanswered
     return Standing(demand, assessment, answered_at, days_left, overdue)

@@ -1,4 +1,4 @@
-"""What this room gives to pages and other rooms: frozen values, made from its rows."""
+"""Immutable views of correspondence rows, for pages and other packages."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from portal.letters.service import IssueView
 
 @dataclass(frozen=True)
 class Attachment:
-    """A file in the file store: the name it was given with, and the digest of its bytes."""
+    """A file in the file store: its original name and its digest."""
 
     name: str
     digest: str
@@ -30,9 +30,9 @@ class Attachment:
 
 @dataclass(frozen=True)
 class DeliveryView:
-    """One delivery. Times are UTC; ``note`` and ``dispatched_by`` (a person's id) are None to members.
+    """A delivery. Times are UTC. ``note`` and ``dispatched_by`` (a person ID) are None for members.
 
-    ``slip`` shows that it left, ``proof`` that it arrived.
+    ``slip`` is the proof of dispatch, and ``proof`` is the proof of arrival.
     """
 
     id: str
@@ -53,7 +53,7 @@ class DeliveryView:
 
 @dataclass(frozen=True)
 class ResponseView:
-    """One response; ``assessed`` by demand number."""
+    """A response from the addressee. ``assessed`` is keyed by demand number."""
 
     id: str
     issue_id: str
@@ -66,7 +66,7 @@ class ResponseView:
 
 @dataclass(frozen=True)
 class InquiryView:
-    """One member's inquiry."""
+    """A member's inquiry."""
 
     id: str
     campaign_id: str
@@ -82,7 +82,7 @@ class InquiryView:
 
 @dataclass(frozen=True)
 class IssueCorrespondence:
-    """What has happened since one letter was issued."""
+    """The deliveries, responses and demand statuses of one issued letter."""
 
     issue: IssueView
     deliveries: tuple[DeliveryView, ...]
@@ -92,13 +92,13 @@ class IssueCorrespondence:
 
 @dataclass(frozen=True)
 class CorrespondenceView:
-    """The correspondence of one campaign, as far as the act may see it."""
+    """A campaign's correspondence, limited to what the actor may see."""
 
     campaign_id: str
     issues: tuple[IssueCorrespondence, ...]
     inquiries: tuple[InquiryView, ...]
     sight: MemberAccess
-    """What the campaign lets members see."""
+    """The access level that the campaign gives its members."""
 
 
 def _attachment(name: str | None, digest: str | None, sight: MemberAccess) -> Attachment | None:
@@ -106,7 +106,7 @@ def _attachment(name: str | None, digest: str | None, sight: MemberAccess) -> At
 
 
 def delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.files) -> DeliveryView:
-    """A row as the act may see it."""
+    """Convert a row to a `DeliveryView`, omitting what the actor may not see."""
     return DeliveryView(
         row.id,
         row.issue_id,
@@ -126,7 +126,7 @@ def delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.
 
 
 def response_view(row: Response, sight: MemberAccess = MemberAccess.files) -> ResponseView:
-    """A row, frozen."""
+    """Convert a row to a `ResponseView`, omitting the file unless *sight* allows it."""
     assessed = {int(number): Assessment(value) for number, value in row.assessed.items()}
     return ResponseView(
         row.id,
@@ -140,7 +140,7 @@ def response_view(row: Response, sight: MemberAccess = MemberAccess.files) -> Re
 
 
 def inquiry_view(row: Inquiry) -> InquiryView:
-    """A row, frozen."""
+    """Convert a row to an `InquiryView`."""
     return InquiryView(
         row.id,
         row.campaign_id,

@@ -1,4 +1,4 @@
-"""The forms of this room."""
+"""Forms for correspondence, escalation and publication."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ ASSESSMENT_WORDS: dict[str, Any] = {
 
 
 class DeliveryForm(Form):
-    """A delivery to be prepared."""
+    """Prepare a delivery."""
 
     channel = SelectField(_l("How it is delivered"), choices=list(CHANNEL_WORDS.items()))
     to_text = TextAreaField(_l("To whom and where"), [InputRequired(), Length(max=2_000)])
@@ -47,7 +47,7 @@ class DeliveryForm(Form):
 
 
 class DispatchForm(Form):
-    """That a delivery left the house."""
+    """Record that a delivery was sent."""
 
     at = DateTimeLocalField(_l("When it left"), [InputRequired(), validate_year])
     tracking = StringField(_l("Tracking number"), [Optional(), Length(max=200)])
@@ -55,21 +55,21 @@ class DispatchForm(Form):
 
 
 class ConfirmForm(Form):
-    """That a delivery arrived."""
+    """Record that a delivery arrived."""
 
     at = DateTimeLocalField(_l("When it arrived"), [InputRequired(), validate_year], id="confirm-at")
     proof = FileField(_l("Proof of arrival (receipt, return mail, screenshot)"))
 
 
 class FailForm(Form):
-    """That a delivery did not arrive."""
+    """Record that a delivery failed."""
 
     at = DateTimeLocalField(_l("When this was known"), [InputRequired(), validate_year], id="fail-at")
     note = TextAreaField(_l("Why it did not arrive"), [InputRequired(), Length(max=8_000)])
 
 
 class ResponseForm(Form):
-    """A response received; `response_form` adds one field a demand."""
+    """Record a response. `build_response_form` adds a field for each demand."""
 
     received_at = DateTimeLocalField(_l("When it was received"), [InputRequired(), validate_year])
     from_text = StringField(_l("Who answers"), [InputRequired(), Length(max=500)])
@@ -79,16 +79,16 @@ class ResponseForm(Form):
     numbers: tuple[int, ...] = ()
 
     def demand_field(self, number: int) -> Field:
-        """The field in which the demand of this number is assessed."""
+        """Return the assessment field for the demand with this number."""
         return self[f"demand_{number}"]
 
     def assessed(self) -> dict[int, Assessment]:
-        """What was chosen, by demand number."""
+        """Return the selected assessments by demand number."""
         return {number: Assessment(self.demand_field(number).data) for number in self.numbers}
 
 
 def response_form(demands: tuple[Demand, ...]) -> ResponseForm:
-    """A form that asks of each of *demands* how the response answers it; nothing is chosen beforehand."""
+    """Build a response form with a required assessment field, with no default, for each demand."""
     fields: dict[str, Any] = {
         f"demand_{demand.number}": RadioField(
             _l("Demand %(n)s", n=demand.number), [InputRequired()], choices=list(ASSESSMENT_WORDS.items())
@@ -101,7 +101,7 @@ def response_form(demands: tuple[Demand, ...]) -> ResponseForm:
 
 
 class InquiryForm(Form):
-    """A member's own claim."""
+    """Submit a member's inquiry."""
 
     text = TextAreaField(
         _l("What was seen, and which of your works it touches"), [InputRequired(), Length(max=8_000)]
@@ -111,13 +111,13 @@ class InquiryForm(Form):
 
 
 class AnswerForm(Form):
-    """The answer to a member's inquiry."""
+    """Answer a member's inquiry."""
 
     answer = TextAreaField(_l("The answer"), [InputRequired(), Length(max=8_000)])
 
 
 class SightForm(Form):
-    """What members see of the correspondence."""
+    """Choose how much of the correspondence members may see."""
 
     sight = RadioField(
         _l("Members see"),
@@ -130,19 +130,19 @@ class SightForm(Form):
 
 
 class FollowUpForm(Form):
-    """A letter that asks again."""
+    """Start a follow-up letter with a new deadline."""
 
     deadline = DateField(_l("New deadline for what is not met"), [InputRequired(), validate_year])
 
 
 class MandateForm(StepUpForm):
-    """A mandate to negotiate is given, or revoked."""
+    """Give or revoke the mandate to negotiate."""
 
     permission = Permission.mandate_give
 
 
 class OpinionForm(Form):
-    """Counsel's opinion on the circle of members that was shown."""
+    """Record counsel's opinion on the set of members that was displayed."""
 
     circle = HiddenField()
     decision = RadioField(
@@ -157,13 +157,13 @@ class OpinionForm(Form):
 
 
 class EmbargoForm(Form):
-    """When a letter is published."""
+    """Schedule a letter's publication."""
 
     until = DateTimeLocalField(_l("Publish at"), [InputRequired(), validate_year])
 
 
 class NoticeForm(StepUpForm):
-    """A supplement in the register: a correction, or that members withdrew."""
+    """Add a correction or withdrawal notice to the register."""
 
     permission = Permission.letter_withdraw
     kind = RadioField(
@@ -179,6 +179,6 @@ class NoticeForm(StepUpForm):
 
 
 class NameForm(StepUpForm):
-    """A company takes its name off the public page."""
+    """Remove a company's name from the public page."""
 
     permission = Permission.name_withdraw

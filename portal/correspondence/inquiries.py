@@ -1,6 +1,6 @@
-"""A member's own claim about an output: raised with its exhibits, forwarded, answered.
+"""Inquiries: a member's own claim about an output, which staff forward and answer.
 
-No other member sees any of it.
+An inquiry and its exhibits are never visible to other members.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ MOST_EXHIBITS: Final = 10
 
 
 def of_campaign(session: Session, act: Actor, campaign_id: str) -> tuple[InquiryView, ...]:
-    """All inquiries for staff, its own for a member, oldest first (for this room)."""
+    """Return all inquiries for staff, or a member's own, oldest first. Internal to this package."""
     query = sa.select(Inquiry).where(Inquiry.campaign_id == campaign_id)
     if not act.is_staff:
         query = query.where(Inquiry.member_id == act.member_id)
@@ -38,7 +38,7 @@ def of_campaign(session: Session, act: Actor, campaign_id: str) -> tuple[Inquiry
 
 
 def inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView:
-    """One inquiry. Raises `NotFound` where it is another member's."""
+    """Return an inquiry. Raise `NotFound` if it belongs to another member."""
     row = session.get(Inquiry, inquiry_id)
     if row is None:
         raise NotFound
@@ -55,7 +55,7 @@ def raise_inquiry(
     url: str | None = None,
     exhibits: Sequence[Attachment] = (),
 ) -> InquiryView:
-    """A member's own claim about an output. Raises `NotFound` where it has no part in the campaign."""
+    """Create an inquiry for the actor's member. Raise `NotFound` unless it takes part in the campaign."""
     require_permission(act, Permission.inquiry_raise)
     if act.member_id is None:
         raise Forbidden(msg("Only a member raises an inquiry, in its own name."))
@@ -77,18 +77,18 @@ def raise_inquiry(
     session.add(row)
     session.flush()
     session.add_all(
-        InquiryExhibit(inquiry_id=row.id, number=number, file_digest=one.digest, file_name=one.name)
-        for number, one in enumerate(exhibits, start=1)
+        InquiryExhibit(inquiry_id=row.id, number=number, file_digest=exhibit.digest, file_name=exhibit.name)
+        for number, exhibit in enumerate(exhibits, start=1)
     )
-    payload = {"campaign": campaign_id, "exhibits": [one.digest for one in exhibits]}
+    payload = {"campaign": campaign_id, "exhibits": [exhibit.digest for exhibit in exhibits]}
     log.append(session, act, "correspondence:inquiry:raised", row.id, payload)
     return inquiry_view(row)
 
 
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Two entries of one member become one: its inquiries go over, so that the answers reach it.
+    """Reassign a duplicate member's inquiries during a merge, so that the answers still reach it.
 
-    For `portal.dashboard.member_merge`, after its checks.
+    Called by `portal.dashboard.member_merge` after its checks.
     """
     rows = session.scalars(sa.select(Inquiry).where(Inquiry.member_id == twin_id).order_by(Inquiry.id))
     for row in rows.all():
@@ -98,13 +98,13 @@ def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
 
 
 def count_inquiries(session: Session, member_id: str) -> int:
-    """How many inquiries a member has raised; the caller decides who may know."""
+    """Return the number of inquiries that a member has raised. The caller checks access."""
     query = sa.select(sa.func.count()).select_from(Inquiry).where(Inquiry.member_id == member_id)
     return session.scalar(query) or 0
 
 
 def forward_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> InquiryView:
-    """Record that the secretariat has passed it on to the addressee."""
+    """Record that the secretariat forwarded an inquiry to the addressee."""
     require_permission(act, Permission.inquiry_handle)
     row = db.lock(session, Inquiry, inquiry_id)
     row.state = transition(INQUIRY_STEPS, row.state, InquiryState.forwarded, msg("This inquiry"))
@@ -114,7 +114,7 @@ def forward_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> Inquiry
 
 
 def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str) -> InquiryView:
-    """Record the answer for the member that raised it."""
+    """Record the answer to an inquiry and notify the member that raised it."""
     require_permission(act, Permission.inquiry_handle)
     row = db.lock(session, Inquiry, inquiry_id)
     row.state = transition(INQUIRY_STEPS, row.state, InquiryState.answered, msg("This inquiry"))
@@ -126,7 +126,7 @@ def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str
 
 
 def _tell_answered(session: Session, act: Actor, row: Inquiry) -> None:
-    """The answer itself stays in the portal: mail is read by more people."""
+    """Email the member's users. The answer is omitted, because email may reach other readers."""
     for seat in members.live_seats(session, row.member_id):
         context = {"inquiry_id": row.id, "member": dict(seat.member_names or {}), "reader": seat.person_name}
         outbox.add(
@@ -141,7 +141,7 @@ def _tell_answered(session: Session, act: Actor, row: Inquiry) -> None:
 
 
 def inquiry_exhibits(session: Session, act: Actor, *, inquiry_id: str) -> dict[int, Attachment]:
-    """The files of an inquiry by number. Raises `NotFound` where it is another member's."""
+    """Return an inquiry's files by number. Raise `NotFound` if it belongs to another member."""
     inquiry(session, act, inquiry_id=inquiry_id)
     query = sa.select(InquiryExhibit).where(InquiryExhibit.inquiry_id == inquiry_id)
     rows = session.scalars(query.order_by(InquiryExhibit.number))

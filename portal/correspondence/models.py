@@ -1,4 +1,4 @@
-"""Deliveries of a letter, responses to it, members' inquiries and mandates. Private to this room."""
+"""Models for deliveries, responses, inquiries and negotiation mandates. Private to this package."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from portal.db import KEPT, Base, Digest, Id, Instant, Json, append_only, choice
 
 
 class Channel(StrEnum):
-    """How a letter is brought to its addressee."""
+    """How a letter is delivered to its addressee."""
 
     email = "email"
     courier = "courier"
@@ -23,7 +23,7 @@ class Channel(StrEnum):
 
 
 class DeliveryState(StrEnum):
-    """How far a delivery is (DESIGN §4)."""
+    """The lifecycle state of a delivery."""
 
     prepared = "prepared"
     dispatched = "dispatched"
@@ -40,7 +40,7 @@ DELIVERY_STEPS: Final = {
 
 
 class InquiryState(StrEnum):
-    """How far a member's own claim is."""
+    """The lifecycle state of an inquiry."""
 
     open = "open"
     forwarded = "forwarded"
@@ -55,7 +55,7 @@ INQUIRY_STEPS: Final = {
 
 
 class MemberAccess(StrEnum):
-    """What members see: how the demands stand; deliveries and staff's summaries too; the files too."""
+    """What members may see, cumulatively: demand statuses, then deliveries and summaries, then files."""
 
     standing = "standing"
     summaries = "summaries"
@@ -63,7 +63,7 @@ class MemberAccess(StrEnum):
 
 
 class Delivery(Base):
-    """One dispatch of an issued letter by one channel; a fact with its evidence."""
+    """One dispatch of an issued letter through one channel, with its evidence."""
 
     __tablename__ = "delivery"
 
@@ -91,7 +91,7 @@ class Delivery(Base):
 
 
 class Response(Base):
-    """One answer of the addressee, as received; a later one does not change an earlier one."""
+    """A response from the addressee, as received. Later responses do not change it."""
 
     __tablename__ = "response"
 
@@ -110,7 +110,7 @@ class Response(Base):
 
 
 class Inquiry(Base):
-    """A member's own claim about an output, which the secretariat forwards and tracks to an answer."""
+    """A member's own claim about an output, which the secretariat forwards and tracks until answered."""
 
     __tablename__ = "inquiry"
 
@@ -128,7 +128,7 @@ class Inquiry(Base):
 
 
 class InquiryExhibit(Base):
-    """A file that a member gave with its inquiry; no exhibit of the campaign, which all members see."""
+    """A file attached to an inquiry. Unlike a campaign exhibit, it is hidden from other members."""
 
     __tablename__ = "inquiry_exhibit"
 
@@ -139,7 +139,7 @@ class InquiryExhibit(Base):
 
 
 class MembersSight(Base):
-    """What a campaign's members see of its correspondence; without a row, everything."""
+    """A campaign's member access level. Without a row, members see everything."""
 
     __tablename__ = "correspondence_sight"
 
@@ -148,7 +148,7 @@ class MembersSight(Base):
 
 
 class Mandate(Base):
-    """A member gives the mandate to negotiate, or revokes it; its latest act stands."""
+    """A member's grant or revocation of the mandate to negotiate. The latest row applies."""
 
     __tablename__ = "negotiation_mandate"
 
@@ -162,7 +162,7 @@ class Mandate(Base):
 
 
 class Opinion(Base):
-    """Counsel says whether just these members may negotiate together; the latest stands."""
+    """Counsel's opinion on whether an exact set of members may negotiate jointly. The latest applies."""
 
     __tablename__ = "negotiation_opinion"
 

@@ -1,7 +1,7 @@
-"""After the letter is out: deliveries, responses, the response clock, members' inquiries.
+"""Correspondence after a letter is issued: deliveries, responses, deadlines and members' inquiries.
 
-A delivery and a response are facts with evidence, so they are recorded by staff and never erased; a
-member reads as much of them as its campaign allows, and of the inquiries only its own.
+Deliveries and responses are evidence, so staff record them and they are never deleted. A member sees as much
+of them as its campaign allows, and only its own inquiries.
 """
 
 from __future__ import annotations
@@ -89,26 +89,26 @@ __all__ = [
 ]
 
 _OUT: Final = frozenset({"sealed", "published", "superseded", "withdrawn"})
-"""The states of an issue in which there is a sealed letter to deliver or to answer."""
+"""The issue states in which there is a sealed letter to deliver or respond to."""
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def correspondence(session: Session, act: Actor, *, campaign_id: str, today: date) -> CorrespondenceView:
-    """Letters, deliveries, responses, demands and inquiries of a campaign, oldest letter first.
+    """Return a campaign's letters, oldest first, with deliveries, responses, demands and inquiries.
 
-    *today* is the day where the association is; deadlines are days there. Raises `NotFound` where the
-    campaign is not the act's.
+    *today* is the date in the association's time zone, in which deadlines are counted. Raise `NotFound` if
+    the actor has no access to the campaign.
     """
     require_permission(act, Permission.correspondence_read)
     require_part(session, act, campaign_id)
     issues = letters.issues_of_campaign(session, campaign_id)
     allowed = members_sight(session, campaign_id)
-    sight = allowed if act.member_id else MemberAccess.files
+    access = allowed if act.member_id else MemberAccess.files
     return CorrespondenceView(
         campaign_id,
-        tuple(_of_issue(session, act, issue, today, sight) for issue in issues if issue.state in _OUT),
+        tuple(_of_issue(session, act, issue, today, access) for issue in issues if issue.state in _OUT),
         of_campaign(session, act, campaign_id),
         allowed,
     )
@@ -125,33 +125,36 @@ def _of_issue(
     )
     responses = tuple(response_view(row, sight) for row in rows)
     answers = [Answer(response.received_at, response.assessed) for response in responses]
-    standing = demand_status.standing(_demands(issue), answers, today)
+    statuses = demand_status.standing(_demands(issue), answers, today)
     if sight is MemberAccess.standing:
-        return IssueCorrespondence(issue, (), (), standing)
+        return IssueCorrespondence(issue, (), (), statuses)
     return IssueCorrespondence(
-        issue, tuple(delivery_view(act, row, sight) for row in deliveries), responses, standing
+        issue, tuple(delivery_view(act, row, sight) for row in deliveries), responses, statuses
     )
 
 
 def issue(session: Session, act: Actor, *, issue_id: str) -> IssueView:
-    """The letter that the correspondence is about. Raises `NotFound` where it is not the act's."""
+    """Return the letter that the correspondence concerns. Raise `NotFound` if the actor has no access."""
     return _issue(session, act, issue_id)
 
 
 def demands(session: Session, act: Actor, *, issue_id: str) -> tuple[Demand, ...]:
-    """The demands of an issued letter. Raises `NotFound` where it is not the act's."""
+    """Return the demands of an issued letter. Raise `NotFound` if the actor has no access."""
     return _demands(_issue(session, act, issue_id))
 
 
 def _demands(issue: IssueView) -> tuple[Demand, ...]:
-    """The same in both editions. A supplement repeats those of its letter, where their clock runs."""
+    """Return the demands, which are the same in both editions.
+
+    A supplement has none of its own: it repeats those of its letter, where their deadlines are tracked.
+    """
     if not issue.editions or issue.supplements:
         return ()
     return demand_status.demands_of(issue.editions[0].projection)
 
 
 def delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryView:
-    """One delivery. Raises `NotFound` where its campaign is not the act's."""
+    """Return a delivery. Raise `NotFound` if the actor has no access to it."""
     require_permission(act, Permission.correspondence_read)
     row = session.get(Delivery, delivery_id)
     if row is None:
@@ -160,7 +163,7 @@ def delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryView:
 
 
 def response(session: Session, act: Actor, *, response_id: str) -> ResponseView:
-    """One response. Raises `NotFound` where its campaign is not the act's."""
+    """Return a response. Raise `NotFound` if the actor has no access to it."""
     require_permission(act, Permission.correspondence_read)
     row = session.get(Response, response_id)
     if row is None:
@@ -168,7 +171,7 @@ def response(session: Session, act: Actor, *, response_id: str) -> ResponseView:
     return response_view(row, _require_sight(session, act, row.issue_id))
 
 
-# --- deliveries -----------------------------------------------------------------------------------
+# --- Deliveries ---
 
 
 def prepare_delivery(
@@ -181,7 +184,7 @@ def prepare_delivery(
     tracking: str | None = None,
     note: str | None = None,
 ) -> DeliveryView:
-    """Note that a sealed letter is to go out by this channel. Raises `Conflict` before it is sealed."""
+    """Record a planned delivery of a letter by *channel*. Raise `Conflict` if it is not sealed yet."""
     require_permission(act, Permission.delivery_record)
     issue = _sealed(_issue(session, act, issue_id))
     row = Delivery(
@@ -210,9 +213,10 @@ def dispatch_delivery(
     tracking: str | None = None,
     slip: Attachment | None = None,
 ) -> DeliveryView:
-    """Record that it left the house at *at* (aware, not in the future).
+    """Record that a delivery was sent at *at* (timezone-aware, not in the future).
 
-    Its evidence is the carrier's number or *slip*, a file that shows it; raises `ValidationError` without both.
+    The evidence is the carrier's tracking number or *slip*, a proof of dispatch. Raise `ValidationError` if
+    there is neither.
     """
     require_permission(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
@@ -233,7 +237,7 @@ def dispatch_delivery(
 def confirm_delivery(
     session: Session, act: Actor, *, delivery_id: str, at: datetime, proof: Attachment | None
 ) -> DeliveryView:
-    """Record that its arrival was confirmed at *at*; *proof* is a receipt or return mail, if there is one."""
+    """Record that arrival was confirmed at *at*. *proof* is an optional receipt or reply."""
     require_permission(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
     row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.confirmed, _a_delivery())
@@ -247,7 +251,7 @@ def confirm_delivery(
 
 
 def fail_delivery(session: Session, act: Actor, *, delivery_id: str, at: datetime, note: str) -> DeliveryView:
-    """Record that it did not arrive, and why. A further attempt is a delivery of its own."""
+    """Record that a delivery failed, and why. Another attempt is a separate delivery."""
     require_permission(act, Permission.delivery_record)
     row = _delivery_row(session, act, delivery_id)
     row.state = transition(DELIVERY_STEPS, row.state, DeliveryState.failed, _a_delivery())
@@ -258,7 +262,7 @@ def fail_delivery(session: Session, act: Actor, *, delivery_id: str, at: datetim
 
 
 def _log_delivery(session: Session, act: Actor, row: Delivery, verb: str) -> None:
-    # To whom and the tracking number may name a person: they stay in the row.
+    # Keep the recipient and tracking number out of the log, because they may identify a person.
     payload = {
         "issue": row.issue_id,
         "channel": row.channel.value,
@@ -272,7 +276,7 @@ def _a_delivery() -> LazyMessage:
     return msg("This delivery")
 
 
-# --- responses ------------------------------------------------------------------------------------
+# --- Responses ---
 
 
 def record_response(
@@ -286,9 +290,9 @@ def record_response(
     assessed: Mapping[int, Assessment],
     file: Attachment | None = None,
 ) -> ResponseView:
-    """Record an answer of the addressee with its assessment, one for each demand of the letter.
+    """Record a response from the addressee, with an assessment for each of the letter's demands.
 
-    Raises `ValidationError` where a demand is not assessed, or one is assessed that the letter does not have.
+    Raise `ValidationError` if an assessment is missing or refers to an unknown demand.
     """
     require_permission(act, Permission.response_record)
     issue = _sealed(_issue(session, act, issue_id))
@@ -326,18 +330,18 @@ def _check_assessed(demanded: Iterable[Demand], assessed: Mapping[int, Assessmen
         raise ValidationError(missing + unknown)
 
 
-# --- small parts ----------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def _require_sight(session: Session, act: Actor, issue_id: str) -> MemberAccess:
-    """How much the act sees of a letter's deliveries and responses; `NotFound` if nothing."""
-    # Looked up as the portal itself: a member that joined after the roll was frozen takes part too.
+    """Return the actor's access level for a letter's deliveries and responses, or raise `NotFound`."""
+    # Use the system actor, because a member that joined after the roll was frozen also has access.
     campaign_id = letters.issue(session, system_actor(act.at), issue_id).campaign_id
     require_part(session, act, campaign_id)
-    sight = members_sight(session, campaign_id) if act.member_id else MemberAccess.files
-    if sight is MemberAccess.standing:
+    access = members_sight(session, campaign_id) if act.member_id else MemberAccess.files
+    if access is MemberAccess.standing:
         raise NotFound
-    return sight
+    return access
 
 
 def _issue(session: Session, act: Actor, issue_id: str) -> IssueView:

@@ -1,4 +1,4 @@
-"""What people type into this room, checked. Pure. Each raises `ValidationError` at the field *where*."""
+"""Validators for correspondence input. Each raises `ValidationError` for the field *where*."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 
 _LONGEST: Final = 8_000
-"""Characters of a free text."""
+"""Default maximum length of free text, in characters."""
 
 
 def _invalid(where: str, sentence: LazyMessage) -> ValidationError:
@@ -18,7 +18,7 @@ def _invalid(where: str, sentence: LazyMessage) -> ValidationError:
 
 
 def text(where: str, given: str, longest: int = _LONGEST) -> str:
-    """A text of 1 to *longest* characters, trimmed."""
+    """Return the stripped text, which must have 1 to *longest* characters."""
     given = given.strip()
     if not given:
         raise _invalid(where, msg("Please fill this in."))
@@ -28,19 +28,19 @@ def text(where: str, given: str, longest: int = _LONGEST) -> str:
 
 
 def optional(where: str, given: str | None, longest: int = _LONGEST) -> str | None:
-    """As `text`; None where nothing was typed."""
+    """Validate as `validate_required_text` does, but return None for blank input."""
     return text(where, given, longest) if given and given.strip() else None
 
 
 def past(where: str, at: datetime, now: datetime) -> datetime:
-    """A time that has come."""
+    """Return *at*, which must not be in the future."""
     if at > now:
         raise _invalid(where, msg("This time is still to come."))
     return at
 
 
 def web_address(url: str | None) -> str | None:
-    """*url* if it is one of the web. A page shows it as a link, so ``javascript:`` stops here."""
+    """Return an optional HTTP(S) URL. It is rendered as a link, so ``javascript:`` must be rejected."""
     url = optional("url", url, 2_000)
     if url is not None:
         try:

@@ -1,4 +1,4 @@
-"""Who is told what follows a letter, and how much of it."""
+"""Access control for a campaign's correspondence: who may see it, and in how much detail."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from portal.correspondence.models import MemberAccess, MembersSight
 
 
 def require_part(session: Session, act: Actor, campaign_id: str) -> None:
-    """Staff, and members that take part; who did not join, or left, is not told what follows."""
+    """Raise `NotFound` unless the actor is staff or a member that currently takes part in the campaign."""
     campaigns.get(session, act, campaign_id)
     if act.member_id is not None:
-        part = campaigns.participation(session, campaign_id, act.member_id)
-        if part.state != "joined":
+        participation = campaigns.participation(session, campaign_id, act.member_id)
+        if participation.state != "joined":
             raise NotFound
 
 
 def members_sight(session: Session, campaign_id: str) -> MemberAccess:
-    """What the campaign lets its members see."""
+    """Return how much of the correspondence the campaign's members may see."""
     row = db.row(session, MembersSight, campaign_id)
     return row.sight if row else MemberAccess.files
 
 
 def set_sight(session: Session, act: Actor, *, campaign_id: str, sight: MemberAccess) -> None:
-    """Say what members see from now on, also of what came before. Raises `NotFound`."""
+    """Set what members may see, including of earlier correspondence. May raise `NotFound`."""
     require_permission(act, Permission.campaign_edit)
     campaigns.lock_campaign(session, campaign_id)
     session.merge(MembersSight(campaign_id=campaign_id, sight=sight))

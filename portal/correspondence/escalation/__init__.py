@@ -1,1 +1,1 @@
-"""Follow-ups, press, mandates, litigation file."""
+"""Escalation after a letter: follow-ups, press material, mandates and the litigation case file."""

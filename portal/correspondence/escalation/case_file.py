@@ -1,4 +1,4 @@
-"""The file for litigation: each letter's bundle, all that was sent and received, and when. By the worker."""
+"""Export the litigation case file in the background: letter bundles, correspondence and chronology."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ CASE_FILE: Final = "correspondence.case_file"
 
 @dataclass(frozen=True)
 class _Event:
-    """A line of the chronology; without a time it has not happened. ``details`` are words as typed."""
+    """An entry in the chronology. ``at`` is None if it has not happened. ``details`` is verbatim input."""
 
     at: datetime | None
     said: LazyMessage
@@ -41,7 +41,7 @@ class _Event:
 
 
 def ask(session: Session, act: Actor, *, campaign_id: str) -> str:
-    """Have the file put together; the errand's id. Raises `Conflict` before a letter is sealed."""
+    """Enqueue a task to export the case file and return its ID. Raise `Conflict` if no letter is sealed."""
     require_permission(act, Permission.record_read)
     if not service.correspondence(session, act, campaign_id=campaign_id, today=act.at.date()).issues:
         raise Conflict(msg("No letter of this campaign has been sealed yet."))
@@ -58,7 +58,10 @@ def ask(session: Session, act: Actor, *, campaign_id: str) -> str:
 
 
 def filer(house: Installation) -> Work:
-    """Collects with the rights of whoever asked; changes nothing. ``SHA256SUMS`` is for ``sha256sum -c``."""
+    """Return the read-only task handler that builds the case file with the requester's permissions.
+
+    The ZIP file includes ``SHA256SUMS`` for use with ``sha256sum -c``.
+    """
 
     def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
@@ -68,8 +71,8 @@ def filer(house: Installation) -> Work:
         progress.step(1)
         data = archive.zipped(paths, act.at, progress)
         file = File(house.passing.put(data), "litigation-file.zip", "application/zip", len(data))
-        said = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
-        return TaskResult(lambda _session, _act: said, file)
+        message = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        return TaskResult(lambda _session, _act: message, file)
 
     return make
 
@@ -80,56 +83,63 @@ def _collect(
     require_permission(act, Permission.record_read)
     view = service.correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
     paths: dict[str, bundle_tasks.Fetch] = {}
-    events = [event for one in view.inquiries for event in _of_inquiry(session, act, one)]
-    for one in view.issues:
-        *_, own = bundle_tasks.collect(session, act, issue_id=one.issue.id, house=house)
-        paths |= {f"{archive.safe_name(one.issue.reference)}/{path}": fetch for path, fetch in own.items()}
-        events += [*_of_letter(session, act, one.issue), *_of_correspondence(one)]
+    events = [event for inquiry in view.inquiries for event in _of_inquiry(session, act, inquiry)]
+    for entry in view.issues:
+        *_, bundle_paths = bundle_tasks.collect(session, act, issue_id=entry.issue.id, house=house)
+        paths |= {
+            f"{archive.safe_name(entry.issue.reference)}/{path}": fetch
+            for path, fetch in bundle_paths.items()
+        }
+        events += [*_of_letter(session, act, entry.issue), *_of_correspondence(entry)]
     for event in events:
         paths |= {_path(file): partial(house.files.get, file.digest) for file in event.files if file}
-    return paths | {f"chronology.{one}.txt": "\n".join(_lines(events, one)).encode for one in LANGUAGES}
+    return paths | {
+        f"chronology.{language}.txt": "\n".join(_lines(events, language)).encode for language in LANGUAGES
+    }
 
 
 def _of_letter(session: Session, act: Actor, issue: letters.IssueView) -> Iterator[_Event]:
     reference = issue.reference
     yield _Event(issue.sealed_at, msg("%(reference)s issued", reference=reference))
     yield _Event(issue.published_at, msg("%(reference)s published", reference=reference))
-    # How it stands when the file is made.
-    sequel = letters.sequel(session, act, issue_id=issue.id, name="addressee")
-    yield from (_Event(act.at, said, (reference,)) for said in sequel.sentences(withdrawals=True))
+    # Record the letter's status at the time of the export.
+    addenda = letters.sequel(session, act, issue_id=issue.id, name="addressee")
+    yield from (_Event(act.at, message, (reference,)) for message in addenda.sentences(withdrawals=True))
     if not issue.stands:
         yield _Event(act.at, msg("This letter no longer stands."), (reference, issue.end_reason))
 
 
-def _of_correspondence(one: IssueCorrespondence) -> Iterator[_Event]:
-    letter = {"reference": one.issue.reference}
-    for sent in one.deliveries:
+def _of_correspondence(entry: IssueCorrespondence) -> Iterator[_Event]:
+    letter = {"reference": entry.issue.reference}
+    for sent in entry.deliveries:
         how = (sent.channel.value, sent.to_text, sent.tracking)
         yield _Event(sent.dispatched_at, msg("%(reference)s sent", **letter), how, (sent.slip,))
         yield _Event(sent.confirmed_at, msg("%(reference)s delivered", **letter), how, (sent.proof,))
         yield _Event(sent.failed_at, msg("%(reference)s did not arrive", **letter), (*how, sent.note))
-    for answer in one.responses:
+    for answer in entry.responses:
         details = (answer.from_text, answer.summary)
         yield _Event(answer.received_at, msg("%(reference)s answered", **letter), details, (answer.file,))
 
 
-def _of_inquiry(session: Session, act: Actor, one: InquiryView) -> Iterator[_Event]:
-    who = " / ".join(members.get_member(session, act, member_id=one.member_id).names.values())
-    files = tuple(service.inquiry_exhibits(session, act, inquiry_id=one.id).values())
-    yield _Event(one.raised_at, msg("Inquiry raised"), (who, one.text, one.url), files)
-    yield _Event(one.forwarded_at, msg("Inquiry forwarded"), (who,))
-    yield _Event(one.answered_at, msg("Inquiry answered"), (who, one.answer))
+def _of_inquiry(session: Session, act: Actor, inquiry: InquiryView) -> Iterator[_Event]:
+    member_names = " / ".join(members.get_member(session, act, member_id=inquiry.member_id).names.values())
+    files = tuple(service.inquiry_exhibits(session, act, inquiry_id=inquiry.id).values())
+    yield _Event(inquiry.raised_at, msg("Inquiry raised"), (member_names, inquiry.text, inquiry.url), files)
+    yield _Event(inquiry.forwarded_at, msg("Inquiry forwarded"), (member_names,))
+    yield _Event(inquiry.answered_at, msg("Inquiry answered"), (member_names, inquiry.answer))
 
 
 def _path(file: Attachment) -> str:
-    """By its digest: a name that somebody else chose is no path."""
+    """Return a file's path in the ZIP, based on its digest because the original name is untrusted."""
     return f"correspondence/{file.digest.removeprefix('sha256:')[:32]}{archive.extension(file.name)}"
 
 
 def _lines(events: list[_Event], language: str) -> Iterator[str]:
     yield archive.FOLDERS["association"].render(language) + "\n"
-    for at, event in sorted(((one.at, one) for one in events if one.at), key=lambda pair: pair[0]):
+    for at, event in sorted(
+        ((candidate.at, candidate) for candidate in events if candidate.at), key=lambda pair: pair[0]
+    ):
         yield f"{at:%Y-%m-%d %H:%M} UTC  {event.said.render(language)}"
-        yield from (f"    {line}" for words in event.details if words for line in words.splitlines())
+        yield from (f"    {line}" for detail in event.details if detail for line in detail.splitlines())
         yield from (f"    {_path(file)} ({file.name})" for file in event.files if file)
         yield ""

@@ -1,6 +1,7 @@
-"""Texts that are prepared from a letter's record: for the press, and for the steps after it. Pure.
+"""Generate press statements and escalation documents from a letter's record.
 
-Count and names are computed, never typed (DESIGN §3.7). Each function says the same in every language.
+Counts and names are computed, never typed (invariant 7). Each document has the same content in every
+language.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from portal.letters.pdf.labels import western
 from portal.letters.register.addenda import Sequel
 
 LANGUAGES: Final = ("en", "ja")
-"""In which a text for others than the addressee is written, whatever the letter's languages are."""
+"""The languages of generated documents, regardless of the letter's. A follow-up uses the letter's."""
 
 Text = Mapping[str, str]
 Part = tuple[LazyMessage, Sequence[LazyMessage]]
@@ -31,7 +32,7 @@ def _day(day: date) -> LazyMessage:
 
 @dataclass(frozen=True)
 class Case:
-    """What a text is made from: the public edition's projection, what came after it, the demands."""
+    """The input for a document: the public edition's projection, its addenda and its demand statuses."""
 
     letter: Mapping[str, Any]
     sequel: Sequel
@@ -39,7 +40,7 @@ class Case:
 
     @property
     def who(self) -> dict[str, object]:
-        """What most sentences name."""
+        """The placeholder values that most messages use."""
         return {
             "association": in_languages(self.letter["association"]["names"]),
             "addressee": in_languages(self.letter["addressee"]["names"]),
@@ -50,7 +51,7 @@ class Case:
 
     @property
     def lead(self) -> LazyMessage:
-        """The letter in one sentence."""
+        """A one-sentence summary of the letter."""
         return msg_plural(
             "%(association)s issued the letter %(reference)s to %(addressee)s on %(day)s, on behalf of "
             "%(n)s member.",
@@ -62,8 +63,8 @@ class Case:
 
 
 def press_statement(case: Case) -> Document:
-    """What the press is told; nothing of the addressee's answers, which are not public."""
-    demands = [_demand(one) for one in case.demands]
+    """Build the press statement. It omits the addressee's responses, which are not public."""
+    demands = [_demand(status) for status in case.demands]
     title = msg("%(association)s writes to %(addressee)s: “%(subject)s”", **case.who)
     return _document(
         case, title, [_about(case), (msg("What is asked"), demands), _backers(case), _check(case)]
@@ -71,7 +72,7 @@ def press_statement(case: Case) -> Document:
 
 
 def public_statement(case: Case) -> Document:
-    """How the addressee has answered, for the association to make public if it decides so."""
+    """Build a statement on how the addressee responded, which the association may choose to publish."""
     position = msg(
         "We welcome technology that respects the rights of those who create. We expect each of our demands "
         "to be met, and remain ready to talk."
@@ -81,8 +82,8 @@ def public_statement(case: Case) -> Document:
 
 
 def to_regulator(case: Case) -> Document:
-    """The association's own letter to a ministry or regulator; members are named as they are in public."""
-    asked = [
+    """Build the association's own letter to a ministry or regulator, naming only public signatories."""
+    request = [
         msg(
             "We ask you to examine the conduct that the enclosed letter describes, to ask %(addressee)s for "
             "an account of it, and to take the measures within your powers.",
@@ -91,7 +92,7 @@ def to_regulator(case: Case) -> Document:
         msg("The association makes this request in its own name. It is ready to present the exhibits."),
     ]
     to = (msg("Addressee"), [msg("(Fill in: the ministry or authority, and its office.)")])
-    parts = [to, _about(case), _outcome(case), (msg("Our request"), asked), _backers(case), _check(case)]
+    parts = [to, _about(case), _outcome(case), (msg("Our request"), request), _backers(case), _check(case)]
     return _document(case, msg("Request to examine the conduct of %(addressee)s", **case.who), parts)
 
 
@@ -106,34 +107,34 @@ _TERMS: Final[Sequence[Part]] = (
 
 
 def term_sheet(case: Case, mandators: Sequence[Text]) -> Document:
-    """The skeleton of a licence for those who gave the mandate. It has no place for a common price."""
+    """Build a licence term sheet for the members that gave the mandate. It has no common price."""
     parties = msg("%(association)s negotiates with %(addressee)s for these members only:", **case.who)
     parts = [(msg("Parties"), [parties, *map(in_languages, mandators)]), *_TERMS]
     return _document(case, msg("Term sheet for a licence to %(addressee)s", **case.who), parts)
 
 
 def to_addressee(case: Case, gone: Sequence[Text]) -> Document:
-    """What the register has gained since the letter; *gone* are those who withdrew and may be named to it."""
+    """Build the notice of addenda for the addressee. *gone* lists the withdrawn members it may name."""
     parts = [_about(case), (msg("Companies that withdrew"), [*map(in_languages, gone)]), _check(case)]
     return _document(case, msg("Supplement to %(reference)s", **case.who), parts)
 
 
 def follow_up(case: Case, deadline: date) -> Document:
-    """A letter that opens and closes as the first did, and asks again by *deadline* what is not met."""
+    """Build a follow-up that reuses the opening and closing, and repeats unmet demands with *deadline*."""
     first = from_json(case.letter)
-    unmet = [one for one in case.demands if one.assessment is not Assessment.met]
-    recalled = (msg("Our earlier letter"), [case.lead, *(_stands(one) for one in case.demands)])
+    unmet = [status for status in case.demands if status.assessment is not Assessment.met]
+    recalled = (msg("Our earlier letter"), [case.lead, *(_stands(status) for status in case.demands)])
 
     def sections(language: str) -> Iterator[Section]:
-        words = {one.number: one.text for one in first.demands(language)}
+        texts = {demand.number: demand.text for demand in first.demands(language)}
         again = tuple(
-            Block(f"d{number}", BlockKind.demand, words[one.demand.number], number, deadline)
-            for number, one in enumerate(unmet, start=1)
+            Block(f"d{number}", BlockKind.demand, texts[status.demand.number], number, deadline)
+            for number, status in enumerate(unmet, start=1)
         )
-        yield from (one for one in first.sections[language] if one.id == "standing")
+        yield from (section for section in first.sections[language] if section.id == "standing")
         yield _section("earlier", recalled, language)
         yield Section("demands", msg("What we ask again").render(language), again)
-        yield from (one for one in first.sections[language] if one.id in {"talks", "rights"})
+        yield from (section for section in first.sections[language] if section.id in {"talks", "rights"})
 
     title = msg("Follow-up to our letter %(reference)s", **case.who)
     return replace(
@@ -144,7 +145,7 @@ def follow_up(case: Case, deadline: date) -> Document:
 
 
 def as_text(document: Document, language: str) -> str:
-    """One language of a document as plain text, a paragraph a line."""
+    """Render one language of a document as plain text, with one paragraph per line."""
     parts = (
         "\n".join([section.heading, *(plain(block.text) for block in section.blocks)])
         for section in document.sections[language]
@@ -152,7 +153,7 @@ def as_text(document: Document, language: str) -> str:
     return "\n\n".join([document.subject[language], *parts]) + "\n"
 
 
-# --- parts ----------------------------------------------------------------------------------------
+# --- Sections ---
 
 
 def _about(case: Case) -> Part:
@@ -161,58 +162,60 @@ def _about(case: Case) -> Part:
 
 def _backers(case: Case) -> Part:
     names = case.sequel.backers
-    said = [*map(in_languages, names)]
+    paragraphs = [*map(in_languages, names)]
     if unnamed := case.sequel.total - len(names):
-        said.append(
+        paragraphs.append(
             msg_plural(
                 "%(n)s member is counted and not named.", "%(n)s members are counted and not named.", unnamed
             )
         )
-    return msg("Who stands behind it"), said
+    return msg("Who stands behind it"), paragraphs
 
 
 def _check(case: Case) -> Part:
-    said = [msg("Anyone can check the letter, and how it stands, at %(url)s", url=case.letter["verify_url"])]
+    paragraphs = [
+        msg("Anyone can check the letter, and how it stands, at %(url)s", url=case.letter["verify_url"])
+    ]
     if contact := case.letter["association"].get("contact"):
-        said.append(msg("The association answers questions at %(email)s.", email=contact))
-    return msg("How to check it"), said
+        paragraphs.append(msg("The association answers questions at %(email)s.", email=contact))
+    return msg("How to check it"), paragraphs
 
 
 def _outcome(case: Case) -> Part:
     return msg("What was asked, and what came of it"), [
-        said for one in case.demands for said in (_demand(one), _stands(one))
+        message for status in case.demands for message in (_demand(status), _stands(status))
     ]
 
 
-def _demand(one: Standing) -> LazyMessage:
-    return msg("Demand %(n)s: %(text)s", n=one.demand.number, text=in_languages(one.demand.text))
+def _demand(status: Standing) -> LazyMessage:
+    return msg("Demand %(n)s: %(text)s", n=status.demand.number, text=in_languages(status.demand.text))
 
 
-def _stands(one: Standing) -> LazyMessage:
-    n = one.demand.number
+def _stands(status: Standing) -> LazyMessage:
+    n = status.demand.number
     return {
         Assessment.met: msg("Demand %(n)s has been met.", n=n),
         Assessment.partly: msg("Demand %(n)s has been met only in part.", n=n),
         Assessment.refused: msg("Demand %(n)s has been refused.", n=n),
         Assessment.unanswered: msg("Demand %(n)s has not been answered.", n=n),
-    }[one.assessment]
+    }[status.assessment]
 
 
 def _section(section_id: str, part: Part, language: str) -> Section:
-    heading, said = part
+    heading, paragraphs = part
     blocks = (
-        Block(f"p{number}", BlockKind.paragraph, escaped(one.render(language)))
-        for number, one in enumerate(said, start=1)
+        Block(f"p{number}", BlockKind.paragraph, escaped(paragraph.render(language)))
+        for number, paragraph in enumerate(paragraphs, start=1)
     )
     return Section(section_id, heading.render(language), tuple(blocks))
 
 
 def _document(case: Case, title: LazyMessage, parts: Sequence[Part]) -> Document:
-    """A part without paragraphs is left out."""
+    """Assemble a document, omitting sections that have no paragraphs."""
     stamp = "予行 / REHEARSAL " if case.letter["rehearsal"] else ""
     filled = [part for part in parts if part[1]]
     sections = {
         language: tuple(_section(f"s{n}", part, language) for n, part in enumerate(filled, start=1))
         for language in LANGUAGES
     }
-    return Document(LANGUAGES, LANGUAGES[0], {one: stamp + title.render(one) for one in LANGUAGES}, sections)
+    return Document(LANGUAGES, LANGUAGES[0], {tag: stamp + title.render(tag) for tag in LANGUAGES}, sections)

@@ -1,8 +1,8 @@
-"""Whether the association may negotiate a licence: the members' mandates, and counsel's gate.
+"""Members' mandates to negotiate a licence, and counsel's competition-law clearance.
 
-The mandate of a sign-off excludes negotiation (DESIGN §2), so this is one of its own. Competitors that
-negotiate together may be a cartel, and whether they are depends on who they are: counsel's opinion holds
-for just the circle it was given for.
+The mandate in a sign-off excludes negotiation, so a separate one is needed. Whether competitors that
+negotiate jointly form a cartel depends on who they are, so counsel's opinion applies only to the exact set of
+members (the *circle*) that it was given for.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ _NO_MANDATE: Final = msg(
 
 @dataclass(frozen=True)
 class Gate:
-    """Who gave the mandate (names by language), the digest of that circle, and what counsel said of it.
+    """The members that gave the mandate (names by language), their digest, and counsel's opinion.
 
-    ``cleared`` is None while counsel has said nothing of this circle.
+    ``cleared`` is None until counsel has given an opinion on this set of members.
     """
 
     names: tuple[Mapping[str, str], ...]
@@ -51,7 +51,7 @@ class Gate:
 
     @property
     def closed(self) -> LazyMessage | None:
-        """Why the term sheet does not open; None: it does."""
+        """The reason why the term sheet is unavailable, or None if it is available."""
         if not self.names:
             return _NO_MANDATE
         if not self.cleared:
@@ -60,14 +60,17 @@ class Gate:
 
 
 def own_mandate(session: Session, act: Actor, *, campaign_id: str) -> datetime | None:
-    """Since when (UTC) the acting member's mandate stands. Raises `NotFound` unless it takes part."""
+    """Return when (UTC) the actor's member gave its current mandate, or None if it has none.
+
+    Raise `NotFound` unless the member takes part in the campaign.
+    """
     require_permission(act, Permission.correspondence_read)
     require_part(session, act, campaign_id)
     return _standing(session, campaign_id).get(act.member_id or "")
 
 
 def place_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool) -> None:
-    """The acting member gives its mandate, or revokes it; the same once more changes nothing."""
+    """Give or revoke the mandate of the actor's member. This is idempotent."""
     require_permission(act, Permission.mandate_give, about=step_up_binding(campaign_id, str(given)))
     campaigns.lock_campaign(session, campaign_id)
     if (own_mandate(session, act, campaign_id=campaign_id) is not None) == given:
@@ -87,31 +90,36 @@ def place_mandate(session: Session, act: Actor, *, campaign_id: str, given: bool
 
 
 def gate(session: Session, act: Actor, *, campaign_id: str) -> Gate:
-    """How the gate stands, for staff. The mandate of a member that has left the campaign has ended."""
+    """Return the clearance status, for staff. A mandate ends when its member leaves the campaign."""
     require_permission(act, Permission.board_read)
-    joined = {one.member_id for one in campaigns.participants(session, campaign_id) if one.state == "joined"}
+    joined = {
+        participant.member_id
+        for participant in campaigns.participants(session, campaign_id)
+        if participant.state == "joined"
+    }
     ids = sorted(joined & _standing(session, campaign_id).keys())
-    names, circle = tuple(one.names for one in members.roll_members(session, ids)), digest_of(ids)
+    names, circle = tuple(member.names for member in members.roll_members(session, ids)), digest_of(ids)
     query = sa.select(Opinion).where(Opinion.campaign_id == campaign_id).order_by(Opinion.number.desc())
-    said = session.scalar(query.limit(1))
-    if said is None or said.circle != circle:
+    opinion = session.scalar(query.limit(1))
+    if opinion is None or opinion.circle != circle:
         return Gate(names, circle)
-    return Gate(names, circle, said.cleared, said.reason)
+    return Gate(names, circle, opinion.cleared, opinion.reason)
 
 
 def decide(
     session: Session, act: Actor, *, campaign_id: str, circle: str, cleared: bool, reason: str
 ) -> None:
-    """Counsel's opinion on the *circle* that was shown.
+    """Record counsel's opinion on the set of members that was displayed, identified by *circle*.
 
-    Raises `StaleDataError` where that is another now, `Conflict` where it is empty, `Invalid` without a reason.
+    Raise `StaleDataError` if the set has changed, `Conflict` if it is empty, and `ValidationError` if there
+    is no reason.
     """
     require_permission(act, Permission.wording_clear)
     campaigns.lock_campaign(session, campaign_id)
-    now = gate(session, act, campaign_id=campaign_id)
-    if not now.names:
+    clearance = gate(session, act, campaign_id=campaign_id)
+    if not clearance.names:
         raise Conflict(_NO_MANDATE)
-    if now.circle != circle:
+    if clearance.circle != circle:
         raise StaleDataError(
             msg("A mandate was given or revoked after you opened this page. Read the names again.")
         )

@@ -1,4 +1,4 @@
-"""What the press is given: a statement and a kit, both made from the public edition and nothing else."""
+"""Press material: the statement, link preview and press kit, built only from the public edition."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from portal.letters.service import PublicLetterPage
 
 
 def case_of(page: PublicLetterPage) -> documents.Case:
-    """The letter as the public knows it: without any answer."""
+    """Return the letter's data as the public knows it, without any responses."""
     demands = demand_status.standing(
         demand_status.demands_of(page.projection), (), date.fromisoformat(page.projection["date"])
     )
@@ -30,17 +30,17 @@ def case_of(page: PublicLetterPage) -> documents.Case:
 
 
 def preview(page: PublicLetterPage, language: str) -> str:
-    """What the preview of a link to the letter says."""
+    """Return the text for a link preview of the letter."""
     ended = [] if page.sequel.stands else [msg("This letter no longer stands.")]
-    said = [*ended, case_of(page).lead, *page.sequel.sentences()[-1:]]
-    return " ".join(one.render(language) for one in said)
+    messages = [*ended, case_of(page).lead, *page.sequel.sentences()[-1:]]
+    return " ".join(message.render(language) for message in messages)
 
 
 def kit(session: Session, _act: Actor, *, page: PublicLetterPage, house: Installation) -> bytes:
-    """The press kit as a ZIP file.
+    """Build the press kit as a ZIP file.
 
-    In each language the statement and the names, one a line; the sealed PDF and the record of the letter
-    and of each published supplement. Raises `Conflict` for a letter that no longer stands.
+    It holds the statement and the signatories' names (one per line) in each language, and the sealed PDF and
+    record of the letter and each published supplement. Raise `Conflict` if the letter is no longer in force.
     """
     letters.require_standing(page.issue)
     if (first := page.sequel.first) and not first.stands:
@@ -48,27 +48,29 @@ def kit(session: Session, _act: Actor, *, page: PublicLetterPage, house: Install
     statement = documents.press_statement(case_of(page))
     paths: dict[str, Callable[[], bytes]] = {}
     for language in documents.LANGUAGES:
-        names = "".join(f"{text_in(one, language)}\n" for one in page.sequel.backers)
+        names = "".join(f"{text_in(supporter, language)}\n" for supporter in page.sequel.backers)
         paths[f"statement.{language}.txt"] = (
             _held(page, language, house.settings.timezone) + documents.as_text(statement, language)
         ).encode
         paths[f"signatories.{language}.txt"] = names.encode
     joined = [letters.public_letter(session, reference) for reference in page.sequel.joined]
-    for one in (page, *joined):
-        stem = archive.safe_name(one.issue.reference)
-        paths[f"{stem}.public.pdf"] = partial(house.files.get, one.edition.file_digest)
-        paths[f"{stem}.record.public.json"] = json.dumps(one.projection, ensure_ascii=False, indent=1).encode
+    for letter in (page, *joined):
+        stem = archive.safe_name(letter.issue.reference)
+        paths[f"{stem}.public.pdf"] = partial(house.files.get, letter.edition.file_digest)
+        paths[f"{stem}.record.public.json"] = json.dumps(
+            letter.projection, ensure_ascii=False, indent=1
+        ).encode
     return archive.zipped(paths, page.issue.reserved_at, lambda _done, _of: None)
 
 
 def _held(page: PublicLetterPage, language: str, zone: str) -> str:
-    """The line above a statement that is handed out before the letter is public."""
+    """Return the embargo line that heads a statement distributed before publication."""
     if page.issue.published_at:
         return ""
-    said = msg("Not published yet: not to be reported.")
+    notice = msg("Not published yet: not to be reported.")
     if page.embargo:
-        said = msg(
+        notice = msg(
             "Under embargo: not to be reported before %(time)s.",
             time=" ".join(write_instant(page.embargo, Style(language, zone))),
         )
-    return f"{said.render(language)}\n\n"
+    return f"{notice.render(language)}\n\n"

@@ -1,4 +1,4 @@
-"""Use cases of the steps after a letter: its prepared drafts, and the follow-up letter."""
+"""Escalation services: prepare drafts and start a follow-up letter."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ from portal.letters import service as letters
 
 
 def draft(session: Session, act: Actor, *, issue_id: str, purpose: str, today: date) -> Document:
-    """A prepared text, for staff. *purpose*: ``regulator``, ``statement``, ``terms`` or ``supplement``.
+    """Build a draft for staff. *purpose* is ``regulator``, ``statement``, ``terms`` or ``supplement``.
 
-    Raises `NotFound` for another, `Conflict` where the letter does not stand or the gate is closed.
+    Raise `NotFound` for any other purpose. Raise `Conflict` if the letter is not in force or, for ``terms``,
+    the negotiation is not cleared.
     """
     require_permission(act, Permission.record_read)
     issue, case = _case(session, act, issue_id, today)
@@ -34,25 +35,27 @@ def draft(session: Session, act: Actor, *, issue_id: str, purpose: str, today: d
         case Step.statement:
             return documents.public_statement(case)
         case Step.terms:
-            gate = mandates.gate(session, act, campaign_id=issue.campaign_id)
-            if gate.closed is not None:
-                raise Conflict(gate.closed)
-            return documents.term_sheet(case, gate.names)
+            clearance = mandates.gate(session, act, campaign_id=issue.campaign_id)
+            if clearance.closed is not None:
+                raise Conflict(clearance.closed)
+            return documents.term_sheet(case, clearance.names)
         case "supplement":
-            sequel = letters.sequel(session, act, issue_id=issue_id, name="addressee")
-            gone = [one.names for one in sequel.names if one.names and one.withdrew_at]
-            return documents.to_addressee(replace(case, sequel=sequel), gone)
+            addenda = letters.sequel(session, act, issue_id=issue_id, name="addressee")
+            withdrawn = [
+                signatory.names for signatory in addenda.names if signatory.names and signatory.withdrew_at
+            ]
+            return documents.to_addressee(replace(case, sequel=addenda), withdrawn)
     raise NotFound
 
 
 def follow_up(session: Session, act: Actor, *, issue_id: str, deadline: date, today: date) -> LetterView:
-    """Begin a letter that asks again for what is not met; it is edited and voted on as any other.
+    """Start a letter that repeats the unmet demands. It is edited and voted on like any other.
 
-    Raises `Conflict` where nothing is left to ask, `ValidationError` for a deadline that has come.
+    Raise `Conflict` if all demands are met, and `ValidationError` unless *deadline* is in the future.
     """
     require_permission(act, Permission.letter_create)
     issue, case = _case(session, act, issue_id, today)
-    if all(one.assessment is Assessment.met for one in case.demands):
+    if all(status.assessment is Assessment.met for status in case.demands):
         raise Conflict(msg("All demands are met."))
     if deadline <= today:
         raise ValidationError([FieldError("deadline", msg("Choose a day that is still to come."))])
@@ -67,5 +70,5 @@ def _case(
     page = letters.as_if_published(session, act, issue_id=issue_id)
     letters.require_standing(page.issue)
     view = service.correspondence(session, act, campaign_id=page.issue.campaign_id, today=today)
-    demands = next(one.demands for one in view.issues if one.issue.id == issue_id)
+    demands = next(entry.demands for entry in view.issues if entry.issue.id == issue_id)
     return page.issue, documents.Case(page.projection, page.sequel, demands)

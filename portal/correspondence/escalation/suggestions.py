@@ -1,6 +1,7 @@
-"""Which steps suggest themselves, from the stage and how the demands stand. Pure.
+"""Suggest escalation steps from the campaign's stage and the status of its demands.
 
-Stop, explain, then negotiate (DESIGN §1): nothing harsher is suggested while the addressee still has time.
+The intended order is stop, explain, then negotiate. Nothing harsher is suggested while the addressee still
+has time to respond.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from portal.correspondence.demand_status import Assessment, Standing
 
 
 class Step(StrEnum):
-    """What an association can do after its letter."""
+    """An action that the association can take after its letter."""
 
     follow_up = "follow-up"
     regulator = "regulator"
@@ -23,21 +24,21 @@ class Step(StrEnum):
 
 
 def suggested(stage: str, demands: Sequence[Standing]) -> dict[Step, LazyMessage]:
-    """The steps that fit now, each with why; *stage* is a value of `portal.campaigns.service.Stage`."""
+    """Return the suitable steps with their reasons. *stage* is a `portal.campaigns.service.Stage` value."""
     reached = msg("The campaign has reached this stage.")
     if stage == "settlement":
         return {Step.terms: reached}
     if stage == "litigation":
         return {Step.litigation: reached}
-    given = {one.assessment for one in demands}
-    found: dict[Step, LazyMessage] = {}
+    assessments = {status.assessment for status in demands}
+    steps: dict[Step, LazyMessage] = {}
     harsher = (Step.statement, Step.litigation if stage == "regulator" else Step.regulator)
-    if Assessment.partly in given:
-        found[Step.follow_up] = msg("A demand is met only in part.")
-    if any(one.overdue for one in demands):
-        found |= dict.fromkeys((Step.follow_up, *harsher), msg("A deadline has passed without an answer."))
-    if Assessment.refused in given:
-        found |= dict.fromkeys(harsher, msg("A demand was refused."))
-    if given == {Assessment.met}:
+    if Assessment.partly in assessments:
+        steps[Step.follow_up] = msg("A demand is met only in part.")
+    if any(status.overdue for status in demands):
+        steps |= dict.fromkeys((Step.follow_up, *harsher), msg("A deadline has passed without an answer."))
+    if Assessment.refused in assessments:
+        steps |= dict.fromkeys(harsher, msg("A demand was refused."))
+    if assessments == {Assessment.met}:
         return {Step.terms: msg("All demands are met.")}
-    return found | ({Step.regulator: reached} if stage == "regulator" else {})
+    return steps | ({Step.regulator: reached} if stage == "regulator" else {})

@@ -1,4 +1,7 @@
-"""Pages for deliveries, responses and escalation. Importing a module adds its routes to the blueprint."""
+"""Pages for deliveries, responses and escalation.
+
+Importing a module adds its routes to the blueprint.
+"""
 
 from portal.correspondence.views import deliveries, escalation, public, supplements
 from portal.correspondence.views.base import bp

@@ -1,4 +1,4 @@
-"""What the pages of this room share: their blueprint, days and times, downloads, refused forms."""
+"""The correspondence blueprint, and helpers for dates, downloads and form submission."""
 
 from __future__ import annotations
 
@@ -22,31 +22,34 @@ _Result = TypeVar("_Result")
 
 
 def today() -> date:
-    """The day where the association is."""
+    """Return the current date in the association's time zone."""
     return datetime.now(ZoneInfo(house().settings.timezone)).date()
 
 
 def instant(local: datetime | None) -> datetime:
-    """A time as typed into a form, which is in the reader's zone, as UTC."""
-    assert local is not None  # InputRequired
+    """Convert a time entered in the user's time zone to UTC."""
+    assert local is not None  # Guaranteed by InputRequired.
     return local.replace(tzinfo=reader_zone()).astimezone(UTC)
 
 
 def as_download(data: bytes, name: str, mimetype: str) -> Response:
-    """A file to be kept under *name*."""
+    """Return a response that downloads *data* as a file called *name*."""
     return Response(data, mimetype=mimetype, headers={"Content-Disposition": as_file(name)})
 
 
 @dataclass(frozen=True)
 class Undone:
-    """A form that is to be shown (again): the page's status, and the problems that are at no field."""
+    """The HTTP status and non-field errors of a form that must be displayed or redisplayed."""
 
     status: int
     problems: tuple[FieldError, ...] = ()
 
 
 def attempt(form: Form, do: Callable[[], _Result]) -> _Result | Undone:
-    """What *do* gives, if the form was sent and nothing refuses it; what was typed stays in the form."""
+    """Return the result of *do* if the form was submitted and accepted, or else a `FormRedisplay`.
+
+    The form keeps the user's input.
+    """
     if not form.validate_on_submit():
         return Undone(422 if form.errors else 200)
     try:

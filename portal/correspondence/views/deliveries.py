@@ -1,4 +1,4 @@
-"""Pages of deliveries, responses and inquiries."""
+"""Pages for deliveries, responses and inquiries."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def _status(form: Form, problems: tuple[object, ...] = ()) -> int:
 
 
 def _stored(upload: FileStorage | None) -> Attachment | None:
-    """The uploaded file, kept in the file store before the row that names it is written; None if none."""
+    """Store an upload before the row that refers to it is written. Return None if there is no file."""
     if upload is None or not upload.filename:
         return None
     return Attachment(name_sent(upload) or "file", house().files.put(upload.stream.read()))
@@ -57,16 +57,16 @@ def _stored(upload: FileStorage | None) -> Attachment | None:
 def _download(attachment: Attachment | None) -> Response:
     if attachment is None:
         raise NotFound
-    # Never shown by the browser: what others sent us is not run under our address.
+    # Force a download, so that untrusted content never runs in the portal's origin.
     return as_download(house().files.get(attachment.digest), attachment.name, "application/octet-stream")
 
 
-# --- the correspondence of a campaign -------------------------------------------------------------
+# --- Campaign correspondence ---
 
 
 @route(bp, "/campaigns/<campaign_id>/correspondence", Permission.correspondence_read)
 def index(campaign_id: str) -> ResponseReturnValue:
-    """Letters, their deliveries and responses, demands with their deadlines, inquiries."""
+    """Show a campaign's letters, deliveries, responses, demand deadlines and inquiries."""
     view = db.read(service.correspondence, current_actor(), campaign_id=campaign_id, today=today())
     return render_template(
         "correspondence/index.html",
@@ -83,7 +83,7 @@ def index(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/correspondence/sight", Permission.campaign_edit, methods=("POST",))
 def sight(campaign_id: str) -> ResponseReturnValue:
-    """Say what members see."""
+    """Set how much of the correspondence members may see."""
     form = forms.SightForm()
     if not form.validate_on_submit():
         raise ValidationError([], msg("Choose what members see."))
@@ -99,7 +99,7 @@ def prepare(issue_id: str) -> ResponseReturnValue:
     problems: tuple[object, ...] = ()
     if form.validate_on_submit():
         try:
-            made = db.run(
+            created = db.run(
                 service.prepare_delivery,
                 current_actor(),
                 issue_id=issue_id,
@@ -107,7 +107,7 @@ def prepare(issue_id: str) -> ResponseReturnValue:
                 to_text=form.to_text.data or "",
                 note=form.note.data,
             )
-            return flash_and_redirect(msg("The delivery is prepared."), ".delivery", delivery_id=made.id)
+            return flash_and_redirect(msg("The delivery is prepared."), ".delivery", delivery_id=created.id)
         except ValidationError as error:
             problems = error.problems
     page = render_template("correspondence/prepare.html", form=form, issue=issue, problems=problems)
@@ -116,7 +116,7 @@ def prepare(issue_id: str) -> ResponseReturnValue:
 
 @route(bp, "/deliveries/<delivery_id>", Permission.delivery_record)
 def delivery(delivery_id: str) -> ResponseReturnValue:
-    """One delivery, with the forms of its next step."""
+    """Show a delivery with the forms for its next step."""
     return _delivery_page(delivery_id)
 
 
@@ -131,7 +131,7 @@ def _delivery_page(
     view = db.read(service.delivery, current_actor(), delivery_id=delivery_id)
     issue = db.read(service.issue, current_actor(), issue_id=view.issue_id)
     senders = db.read(lambda s, _a: identity.people(s, filter(None, [view.dispatched_by])), current_actor())
-    shown = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]
+    submitted = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]
     page = render_template(
         "correspondence/delivery.html",
         view=view,
@@ -145,12 +145,12 @@ def _delivery_page(
         words=STATE_WORDS,
         channels=forms.CHANNEL_WORDS,
     )
-    return page, 422 if shown else 200
+    return page, 422 if submitted else 200
 
 
 @route(bp, "/deliveries/<delivery_id>/dispatch", Permission.delivery_record, methods=("POST",))
 def dispatch(delivery_id: str) -> ResponseReturnValue:
-    """Record that it left the house."""
+    """Record that a delivery was sent."""
     form = forms.DispatchForm()
     if not form.validate_on_submit():
         return _delivery_page(delivery_id, dispatch_form=form)
@@ -170,7 +170,7 @@ def dispatch(delivery_id: str) -> ResponseReturnValue:
 
 @route(bp, "/deliveries/<delivery_id>/confirm", Permission.delivery_record, methods=("POST",))
 def confirm(delivery_id: str) -> ResponseReturnValue:
-    """Record that it arrived, with the proof."""
+    """Record that a delivery arrived, with its proof."""
     form = forms.ConfirmForm()
     if not form.validate_on_submit():
         return _delivery_page(delivery_id, confirm_form=form)
@@ -189,7 +189,7 @@ def confirm(delivery_id: str) -> ResponseReturnValue:
 
 @route(bp, "/deliveries/<delivery_id>/fail", Permission.delivery_record, methods=("POST",))
 def fail(delivery_id: str) -> ResponseReturnValue:
-    """Record that it did not arrive."""
+    """Record that a delivery failed."""
     form = forms.FailForm()
     if not form.validate_on_submit():
         return _delivery_page(delivery_id, fail_form=form)
@@ -208,14 +208,14 @@ def fail(delivery_id: str) -> ResponseReturnValue:
 
 @route(bp, "/deliveries/<delivery_id>/proof", Permission.correspondence_read)
 def proof(delivery_id: str) -> ResponseReturnValue:
-    """The proof file of a delivery: of its arrival, with ``?of=dispatch`` of its dispatch."""
+    """Download a delivery's proof of arrival or, with ``?of=dispatch``, its proof of dispatch."""
     view = db.read(service.delivery, current_actor(), delivery_id=delivery_id)
     return _download(view.slip if request.args.get("of") == "dispatch" else view.proof)
 
 
 @route(bp, "/issues/<issue_id>/responses/new", Permission.response_record, methods=("GET", "POST"))
 def respond(issue_id: str) -> ResponseReturnValue:
-    """Record a response, and how it answers each demand."""
+    """Record a response and how it addresses each demand."""
     issue = db.read(service.issue, current_actor(), issue_id=issue_id)
     demands = db.read(service.demands, current_actor(), issue_id=issue_id)
     form = forms.response_form(demands)
@@ -245,24 +245,24 @@ def respond(issue_id: str) -> ResponseReturnValue:
 
 @route(bp, "/responses/<response_id>/file", Permission.correspondence_read)
 def response(response_id: str) -> ResponseReturnValue:
-    """The response as received."""
+    """Download a response's original file."""
     return _download(db.read(service.response, current_actor(), response_id=response_id).file)
 
 
-# --- inquiries ------------------------------------------------------------------------------------
+# --- Inquiries ---
 
 
 @route(bp, "/campaigns/<campaign_id>/inquiries/new", Permission.inquiry_raise, methods=("GET", "POST"))
 def inquire(campaign_id: str) -> ResponseReturnValue:
-    """Raise an inquiry in the member's own name."""
+    """Submit an inquiry on behalf of the user's member."""
     db.read(
         service.correspondence, current_actor(), campaign_id=campaign_id, today=today()
-    )  # 404 if not ours
+    )  # Raises 404 if the member has no access.
     form = forms.InquiryForm()
     problems: tuple[object, ...] = ()
     if form.validate_on_submit():
         try:
-            made = db.run(
+            created = db.run(
                 service.raise_inquiry,
                 current_actor(),
                 campaign_id=campaign_id,
@@ -271,7 +271,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
                 exhibits=[*filter(None, map(_stored, form.exhibits.data or ()))],
             )
             return flash_and_redirect(
-                msg("Your inquiry is with the secretariat."), ".inquiry", inquiry_id=made.id
+                msg("Your inquiry is with the secretariat."), ".inquiry", inquiry_id=created.id
             )
         except ValidationError as error:
             problems = error.problems
@@ -283,7 +283,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/inquiries/<inquiry_id>", Permission.correspondence_read)
 def inquiry(inquiry_id: str) -> ResponseReturnValue:
-    """One inquiry and its answer."""
+    """Show an inquiry and its answer."""
     return _inquiry_page(inquiry_id, forms.AnswerForm(formdata=None))
 
 
@@ -304,20 +304,20 @@ def _inquiry_page(inquiry_id: str, form: forms.AnswerForm) -> ResponseReturnValu
 
 @route(bp, "/inquiries/<inquiry_id>/exhibits/<int:number>", Permission.correspondence_read)
 def inquiry_exhibit(inquiry_id: str, number: int) -> ResponseReturnValue:
-    """A file that was given with an inquiry."""
+    """Download a file attached to an inquiry."""
     return _download(db.read(service.inquiry_exhibits, current_actor(), inquiry_id=inquiry_id).get(number))
 
 
 @route(bp, "/inquiries/<inquiry_id>/forward", Permission.inquiry_handle, methods=("POST",))
 def forward(inquiry_id: str) -> ResponseReturnValue:
-    """Record that the inquiry was passed on to the addressee."""
+    """Record that an inquiry was forwarded to the addressee."""
     db.run(service.forward_inquiry, current_actor(), inquiry_id=inquiry_id)
     return flash_and_redirect(msg("Recorded: the inquiry was forwarded."), ".inquiry", inquiry_id=inquiry_id)
 
 
 @route(bp, "/inquiries/<inquiry_id>/answer", Permission.inquiry_handle, methods=("POST",))
 def answer(inquiry_id: str) -> ResponseReturnValue:
-    """Record the answer."""
+    """Record the answer to an inquiry."""
     form = forms.AnswerForm()
     if not form.validate_on_submit():
         return _inquiry_page(inquiry_id, form)

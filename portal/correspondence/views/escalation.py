@@ -1,4 +1,4 @@
-"""Pages of the steps after a letter: what suggests itself, prepared drafts, the mandate to negotiate."""
+"""Escalation pages: suggested steps, prepared drafts and the mandate to negotiate."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from portal.web.responses import flash_and_redirect
 
 @route(bp, "/campaigns/<campaign_id>/next", Permission.record_read)
 def steps(campaign_id: str) -> ResponseReturnValue:
-    """What can be done about the newest letter that stands and demands something."""
+    """Show the escalation options for the newest letter that is in force and has demands."""
     act = current_actor()
     campaign = db.read(campaigns.get, act, campaign_id)
     view = db.read(service.correspondence, act, campaign_id=campaign_id, today=today())
-    last = next((one for one in reversed(view.issues) if one.demands and one.issue.stands), None)
+    last = next((entry for entry in reversed(view.issues) if entry.demands and entry.issue.stands), None)
     return render_template(
         "correspondence/steps.html",
         campaign=campaign,
@@ -39,7 +39,7 @@ def steps(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/prepared/<purpose>", Permission.record_read)
 def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
-    """A prepared draft to be read; with ``?as=docx`` as a Word file."""
+    """Show a prepared draft or, with ``?as=docx``, download it as a Word file."""
     act = current_actor()
     issue = db.read(service.issue, act, issue_id=issue_id)
     document = db.read(escalation.draft, act, issue_id=issue_id, purpose=purpose, today=today())
@@ -51,68 +51,68 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/follow-up", Permission.letter_create, methods=("GET", "POST"))
 def follow_up(issue_id: str) -> ResponseReturnValue:
-    """Begin a letter that asks again."""
+    """Start a follow-up letter that repeats the unmet demands."""
     act, form = current_actor(), forms.FollowUpForm()
     issue = db.read(service.issue, act, issue_id=issue_id)
-    made = attempt(
+    result = attempt(
         form,
         lambda: db.run(
             escalation.follow_up, act, issue_id=issue_id, deadline=form.deadline.data, today=today()
         ),
     )
-    if isinstance(made, Undone):
+    if isinstance(result, Undone):
         page = render_template(
-            "correspondence/follow_up.html", issue=issue, form=form, problems=made.problems
+            "correspondence/follow_up.html", issue=issue, form=form, problems=result.problems
         )
-        return page, made.status
+        return page, result.status
     return flash_and_redirect(
-        msg("The draft is composed. Read it, and change what you want."), "drafting.edit", letter_id=made.id
+        msg("The draft is composed. Read it, and change what you want."), "drafting.edit", letter_id=result.id
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/litigation-file", Permission.record_read, methods=("POST",))
 def case_file(campaign_id: str) -> ResponseReturnValue:
-    """Have the file for litigation put together."""
-    errand_id = db.run(escalation_case_file.ask, current_actor(), campaign_id=campaign_id)
-    return redirect(url_for("errands.show", errand_id=errand_id), 303)
+    """Enqueue the export of the litigation case file."""
+    task_id = db.run(escalation_case_file.ask, current_actor(), campaign_id=campaign_id)
+    return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
 @route(bp, "/campaigns/<campaign_id>/mandate", Permission.mandate_give, methods=("GET", "POST"))
 def mandate(campaign_id: str) -> ResponseReturnValue:
-    """A member gives the mandate to negotiate, or revokes it."""
+    """Let a member give or revoke the mandate to negotiate."""
     since = db.read(mandates.own_mandate, current_actor(), campaign_id=campaign_id)
-    # What the button said, not how things stand now: a form that is sent twice must not undo itself.
-    given = request.form.get("do") == "give" if request.method == "POST" else since is None
-    form = forms.MandateForm().binds(campaign_id, str(given))
-    made = attempt(
-        form, lambda: db.run(mandates.place_mandate, form.prove(), campaign_id=campaign_id, given=given)
+    # Follow the button, not the current state, so that submitting twice does not undo the change.
+    is_giving = request.form.get("do") == "give" if request.method == "POST" else since is None
+    form = forms.MandateForm().binds(campaign_id, str(is_giving))
+    result = attempt(
+        form, lambda: db.run(mandates.place_mandate, form.prove(), campaign_id=campaign_id, given=is_giving)
     )
-    if isinstance(made, Undone):
+    if isinstance(result, Undone):
         return render_template(
             "correspondence/mandate.html",
             campaign_id=campaign_id,
             form=form,
             since=since,
-            given=given,
+            given=is_giving,
             words=mandates.WORDS,
-            problems=made.problems,
-        ), made.status
-    said = msg("The mandate is given.") if given else msg("The mandate is revoked.")
-    return flash_and_redirect(said, ".mandate", campaign_id=campaign_id)
+            problems=result.problems,
+        ), result.status
+    message = msg("The mandate is given.") if is_giving else msg("The mandate is revoked.")
+    return flash_and_redirect(message, ".mandate", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/negotiation", Permission.wording_clear, methods=("GET", "POST"))
 def opinion(campaign_id: str) -> ResponseReturnValue:
-    """Counsel says whether those who gave the mandate may negotiate together."""
+    """Let counsel decide whether the members that gave the mandate may negotiate jointly."""
     act, form = current_actor(), forms.OpinionForm()
     db.read(campaigns.get, act, campaign_id)
-    said = {
+    fields = {
         "circle": form.circle.data,
         "cleared": form.decision.data == "cleared",
         "reason": form.reason.data,
     }
-    made = attempt(form, lambda: db.run(mandates.decide, act, campaign_id=campaign_id, **said))
-    if not isinstance(made, Undone):
+    result = attempt(form, lambda: db.run(mandates.decide, act, campaign_id=campaign_id, **fields))
+    if not isinstance(result, Undone):
         return flash_and_redirect(msg("Your opinion is recorded."), ".steps", campaign_id=campaign_id)
     gate = db.read(mandates.gate, act, campaign_id=campaign_id)
     form.circle.data = gate.circle
@@ -122,5 +122,5 @@ def opinion(campaign_id: str) -> ResponseReturnValue:
         form=form,
         gate=gate,
         words=mandates.WORDS,
-        problems=made.problems,
-    ), made.status
+        problems=result.problems,
+    ), result.status

@@ -1,4 +1,4 @@
-"""Publication: the pages and files of a letter for anyone, and staff's look at them beforehand."""
+"""Public pages and files of published letters, and the embargo and preview pages for staff."""
 
 from __future__ import annotations
 
@@ -20,47 +20,47 @@ from portal.web.context import current_actor, language
 from portal.web.responses import flash_and_redirect
 
 LOCALES = {"en": "en_GB", "ja": "ja_JP"}
-"""Open Graph wants a language with its country."""
+"""Open Graph locales, which need a country as well as a language."""
 ISSUE_WORDS = {"published": msg("Published"), "superseded": msg("Superseded"), "withdrawn": msg("Withdrawn")}
 
 
 @public(bp, "/letters")
 def published() -> ResponseReturnValue:
-    """The letters that were published, the newest first."""
-    found = db.read(lambda session, _act: letters.public_letters(session), current_actor())
-    return render_template("correspondence/published.html", letters=found, states=ISSUE_WORDS)
+    """List the published letters, newest first."""
+    public_letters = db.read(lambda session, _act: letters.public_letters(session), current_actor())
+    return render_template("correspondence/published.html", letters=public_letters, states=ISSUE_WORDS)
 
 
 @public(bp, "/letters/<reference>")
 def letter(reference: str) -> ResponseReturnValue:
-    """A published letter: its text, its public signatories, what came after, how to check it."""
+    """Show a published letter: its text, public signatories, addenda and how to verify it."""
     page = _published(reference)
-    shown, languages = request.args.get("in") or language(), page.projection["languages"]
-    shown = shown if shown in languages else languages[0]
+    selected_language, languages = request.args.get("in") or language(), page.projection["languages"]
+    selected_language = selected_language if selected_language in languages else languages[0]
     return render_template(
         "correspondence/letter.html",
         letter=page.projection,
         issue=page.issue,
         withdrawn=page.withdrawn,
         sequel=page.sequel,
-        shown=shown,
+        shown=selected_language,
         edition=page.edition,
-        locale=LOCALES.get(shown),
-        preview=press.preview(page, shown),
+        locale=LOCALES.get(selected_language),
+        preview=press.preview(page, selected_language),
         site=house().settings.base_url,
     )
 
 
 @public(bp, "/letters/<reference>/letter.public.pdf")
 def letter_pdf(reference: str) -> ResponseReturnValue:
-    """The sealed PDF of a published letter's public edition."""
+    """Download the sealed PDF of a published letter's public edition."""
     data = house().files.get(_published(reference).edition.file_digest)
     return as_download(data, f"{reference}.public.pdf", "application/pdf")
 
 
 @public(bp, "/letters/<reference>/press")
 def press_statement(reference: str) -> ResponseReturnValue:
-    """The press statement, as the letter stands now; of one that no longer stands, its page says that."""
+    """Show the current press statement, or redirect to the letter if it is no longer in force."""
     page = _published(reference)
     if not page.sequel.stands:
         return redirect(url_for(".letter", reference=reference), 303)
@@ -70,7 +70,7 @@ def press_statement(reference: str) -> ResponseReturnValue:
 
 @public(bp, "/letters/<reference>/press-kit.zip")
 def press_kit(reference: str) -> ResponseReturnValue:
-    """Statement, names and sealed letter in one file."""
+    """Download the press kit: the statement, the signatories' names and the sealed letter."""
     page = _published(reference)
     count_check(current_actor(), "press-kit")
     return _kit(page)
@@ -78,19 +78,19 @@ def press_kit(reference: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/press-kit.zip", Permission.letter_publish)
 def early_kit(issue_id: str) -> ResponseReturnValue:
-    """The press kit, for staff to hand out under embargo."""
+    """Download the press kit for staff to distribute under embargo."""
     return _kit(db.read(letters.as_if_published, current_actor(), issue_id=issue_id))
 
 
 @route(bp, "/issues/<issue_id>/publication", Permission.letter_publish, methods=("GET", "POST"))
 def publication(issue_id: str) -> ResponseReturnValue:
-    """Set the embargo, and read what the press will be told."""
+    """Set the embargo and preview the press statement."""
     act, form = current_actor(), forms.EmbargoForm()
     page = db.read(letters.as_if_published, act, issue_id=issue_id)
-    made = attempt(
+    result = attempt(
         form, lambda: db.run(embargo.impose, act, issue_id=issue_id, until=instant(form.until.data))
     )
-    if isinstance(made, Undone):
+    if isinstance(result, Undone):
         return render_template(
             "correspondence/publication.html",
             issue=page.issue,
@@ -98,14 +98,14 @@ def publication(issue_id: str) -> ResponseReturnValue:
             form=form,
             document=documents.press_statement(press.case_of(page)),
             stands=page.sequel.stands,
-            problems=made.problems,
-        ), made.status
+            problems=result.problems,
+        ), result.status
     return flash_and_redirect(msg("The embargo is set."), ".publication", issue_id=issue_id)
 
 
 @route(bp, "/issues/<issue_id>/publication/cancel", Permission.letter_publish, methods=("POST",))
 def cancel_embargo(issue_id: str) -> ResponseReturnValue:
-    """Take the time away; nothing is published by that."""
+    """Cancel the embargo without publishing the letter."""
     db.run(embargo.cancel, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
         msg("The embargo is cancelled; the letter stays unpublished."), ".publication", issue_id=issue_id

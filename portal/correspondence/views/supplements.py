@@ -1,4 +1,4 @@
-"""Pages of supplements: members that join later, entries in the register, a name taken off."""
+"""Pages for supplements, register notices and removing a member's name."""
 
 from __future__ import annotations
 
@@ -18,29 +18,29 @@ from portal.web.responses import flash_and_redirect
 
 @route(bp, "/issues/<issue_id>/supplements", Permission.letter_withdraw, methods=("GET", "POST"))
 def supplements(issue_id: str) -> ResponseReturnValue:
-    """What a letter has gained, and the two ways of adding to it."""
+    """Show a letter's addenda, and offer to add a supplement or a notice."""
     act = current_actor()
     view = db.read(letter_supplements.outlook, act, issue_id=issue_id)
     form = forms.NoticeForm(kind="withdrawal" if view.unentered else "correction").binds(issue_id)
     text = {"ja": form.text_ja.data or "", "en": form.text_en.data or ""}
-    made = attempt(
+    result = attempt(
         form,
         lambda: db.run(
             letter_supplements.enter, form.prove(), issue_id=issue_id, kind=form.kind.data, text=text
         ),
     )
-    if isinstance(made, Undone):
+    if isinstance(result, Undone):
         page = render_template(
-            "correspondence/supplements.html", view=view, form=form, problems=made.problems
+            "correspondence/supplements.html", view=view, form=form, problems=result.problems
         )
-        return page, made.status
-    said = msg("The supplement is in the register. This draft tells the addressee of it.")
-    return flash_and_redirect(said, ".prepared", issue_id=issue_id, purpose="supplement")
+        return page, result.status
+    message = msg("The supplement is in the register. This draft tells the addressee of it.")
+    return flash_and_redirect(message, ".prepared", issue_id=issue_id, purpose="supplement")
 
 
 @route(bp, "/issues/<issue_id>/joining", Permission.letter_create, methods=("POST",))
 def joining(issue_id: str) -> ResponseReturnValue:
-    """Begin the supplement by which further members join."""
+    """Start a supplement through which more members can join the letter."""
     letter_id = db.run(letter_supplements.begin, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
         msg("The supplement is ready for its vote."), "signoffs.open", letter_id=letter_id
@@ -49,15 +49,15 @@ def joining(issue_id: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/name", Permission.name_withdraw, methods=("GET", "POST"))
 def withdraw_name(issue_id: str) -> ResponseReturnValue:
-    """A member takes its name off the letter's public page."""
+    """Let a member remove its name from the letter's public page."""
     issue = db.read(service.issue, current_actor(), issue_id=issue_id)
     form = forms.NameForm().binds(issue_id)
-    made = attempt(form, lambda: db.run(letter_supplements.withdraw_name, form.prove(), issue_id=issue_id))
-    if isinstance(made, Undone):
+    result = attempt(form, lambda: db.run(letter_supplements.withdraw_name, form.prove(), issue_id=issue_id))
+    if isinstance(result, Undone):
         page = render_template(
-            "correspondence/withdraw_name.html", issue=issue, form=form, problems=made.problems
+            "correspondence/withdraw_name.html", issue=issue, form=form, problems=result.problems
         )
-        return page, made.status
+        return page, result.status
     return flash_and_redirect(
         msg("Your company’s name is off the public page."), "letters.show", issue_id=issue_id
     )
