@@ -1,4 +1,4 @@
-"""A letter that is out: sealed, of a campaign in which two members take part and one declined."""
+"""Fixtures for a sealed letter in a campaign that two members joined and one declined."""
 
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -58,7 +58,7 @@ PROJECTION = {
 
 @dataclass(frozen=True)
 class LetterOut:
-    """What is in the database, and who acts."""
+    """The IDs of the fixture's rows, and its actors."""
 
     campaign_id: str
     issue_id: str
@@ -83,38 +83,47 @@ def out(database: db.Database) -> LetterOut:
 
 @pytest.fixture
 def issued(database, stage_of, tmp_path) -> Issued:
-    """On either database."""
+    """Return a sealed letter, on each supported database."""
     return Issued(stage_of(6, officers=1), open_test_house(tmp_path / "house"))
 
 
 @pytest.fixture
 def served(tmp_path, database, stage_of):
-    """The same with its application, on SQLite."""
+    """Yield the application and a sealed letter, on SQLite."""
     with small_app(tmp_path, database) as app:
         yield app, Issued(stage_of(6, officers=1), app.extensions["rensho-house"])
 
 
 def fill() -> LetterOut:
     members = [new_id() for _ in range(4)]
-    acts = [make_act(Role.signatory, Role.contributor, member_id=one, at=AT) for one in members]
-    made = LetterOut(new_id(), new_id(), new_id(), make_act(*ALL_STAFF, at=AT), *acts)
+    actors = [make_act(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in members]
+    fixture = LetterOut(new_id(), new_id(), new_id(), make_act(*ALL_STAFF, at=AT), *actors)
 
     def rows(session, _act) -> None:
-        for act in (made.staff, *acts):
+        for act in (fixture.staff, *actors):
             insert(session, "person", id=act.person_id)
         insert(
-            session, "campaign", id=made.campaign_id, title={"en": "Case"}, addressee={"names": {"en": "X"}}
+            session,
+            "campaign",
+            id=fixture.campaign_id,
+            title={"en": "Case"},
+            addressee={"names": {"en": "X"}},
         )
         for number, member in enumerate(members):
             insert(session, "member", id=member)
             if number < 3:
                 state = "declined" if number == 2 else "joined"
-                insert(session, "participation", campaign_id=made.campaign_id, member_id=member, state=state)
+                insert(
+                    session, "participation", campaign_id=fixture.campaign_id, member_id=member, state=state
+                )
         for number, (issue_id, state, reference) in enumerate(
-            ((made.issue_id, "sealed", "ABC-2026-0001"), (made.reserved_id, "reserved", "ABC-2026-0002"))
+            (
+                (fixture.issue_id, "sealed", "ABC-2026-0001"),
+                (fixture.reserved_id, "reserved", "ABC-2026-0002"),
+            )
         ):
             round_id, letter_id = new_id(), new_id()
-            insert(session, "letter", id=letter_id, campaign_id=made.campaign_id, number=number)
+            insert(session, "letter", id=letter_id, campaign_id=fixture.campaign_id, number=number)
             insert(session, "round", id=round_id)
             for member in members[:2]:
                 insert(session, "roll_entry", round_id=round_id, member_id=member)
@@ -122,7 +131,7 @@ def fill() -> LetterOut:
                 session,
                 "letter_issue",
                 id=issue_id,
-                campaign_id=made.campaign_id,
+                campaign_id=fixture.campaign_id,
                 letter_id=letter_id,
                 round_id=round_id,
                 state=state,
@@ -132,11 +141,11 @@ def fill() -> LetterOut:
             insert(
                 session,
                 "letter_edition",
-                issue_id=made.issue_id,
+                issue_id=fixture.issue_id,
                 edition=edition,
                 projection=PROJECTION,
                 file_digest=digest_bytes(SEALED[edition]),
             )
 
-    db.run(rows, made.staff)
-    return made
+    db.run(rows, fixture.staff)
+    return fixture

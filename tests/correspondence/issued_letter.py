@@ -1,4 +1,4 @@
-"""A real letter, sealed: three of six members signed it, one in public, one to the addressee, one in public."""
+"""A real sealed letter signed by three of six members: two named publicly, one only to the addressee."""
 
 from dataclasses import dataclass
 
@@ -16,7 +16,7 @@ NAMING = ("public", "addressee", "public", "public", "unnamed", "public")
 
 @dataclass
 class Issued:
-    """The stage, and the letter that went out from it."""
+    """A sign-off test stage and the letter issued from it."""
 
     stage: Stage
     house: Installation
@@ -34,15 +34,15 @@ class Issued:
         stage.countersign()
 
     def voted(self, *who: int) -> letters.IssueView:
-        """The stage's present letter, approved by these and sealed."""
+        """Have these members approve the stage's current letter, then seal it."""
         self.carried(*who)
         staff = self.stage.staff
-        made = db.run(issuance.reserve, staff, letter_id=self.stage.letter_id, house=self.house)
-        issuance.seal(staff, issue_id=made.id, house=self.house)
-        return db.read(letters.issue, staff, made.id)
+        reserved = db.run(issuance.reserve, staff, letter_id=self.stage.letter_id, house=self.house)
+        issuance.seal(staff, issue_id=reserved.id, house=self.house)
+        return db.read(letters.issue, staff, reserved.id)
 
     def does(self, use_case, act: Actor | None = None, **what):
-        """Something about the letter, by staff unless *act* is given."""
+        """Run a service function on the letter, as staff unless *act* is given."""
         return db.run(use_case, act or self.stage.staff, **{"issue_id": self.letter.id, **what})
 
     def begins(self) -> str:

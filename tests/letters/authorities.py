@@ -1,6 +1,6 @@
-"""On the loopback: a certificate authority with its OCSP responder and revocation list, and time-stamp authorities.
+"""A fake certificate authority, OCSP responder, CRL and timestamp authorities on the loopback address.
 
-The time-stamp authorities are at ``tsa`` (a good one), and at the names of `SLOW` and `NONSENSE`.
+The working timestamp authority is at the path ``tsa``. Faulty ones are at the paths in `SLOW` and `INVALID`.
 """
 
 import threading
@@ -21,10 +21,13 @@ from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsag
 from pyhanko.sign.timestamps import DummyTimeStamper
 
 SLOW = ("silent", "dripping")
-"""One says nothing, the other a byte at a time."""
+"""The first never responds, and the second sends one byte at a time."""
 NONSENSE = ("page", "refusing", "other", "forged", "unfit")
-"""Answer with a page, a refusal, the time stamp of something else, one with another signature, and one by a
-certificate for something else."""
+"""Authorities that return invalid responses.
+
+In order: an HTML page, a rejection, a timestamp for other data, one with a bad signature, and one whose
+certificate is not for timestamping.
+"""
 YEARS = timedelta(days=3650)
 
 
@@ -38,7 +41,7 @@ def rsa_key(which):
 
 
 class Authorities:
-    """Begin with ``with``; ``url`` is the address, ``time`` what the time-stamp authority says (None: now)."""
+    """A context manager that serves at ``url``. ``time`` overrides the time in timestamps (None: now)."""
 
     def __init__(self):
         self.time = None
@@ -63,7 +66,7 @@ class Authorities:
                 pass
 
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Answer)
-        self.server.handle_error = lambda *_: None  # whoever asked has gone
+        self.server.handle_error = lambda *_: None  # Ignore clients that disconnect.
         self.server.daemon_threads = True
         self.url = f"http://127.0.0.1:{self.server.server_port}/"
         self.stamp = self.issue("Time for tests", rsa_key("tsa"), usage=ExtendedKeyUsageOID.TIME_STAMPING)
@@ -76,10 +79,10 @@ class Authorities:
         self.server.shutdown()
         self.server.server_close()
 
-    # --- certificates -----------------------------------------------------------------------------
+    # --- Certificates ---
 
     def issue(self, common, key, *, usage=None, ends=None):
-        """A certificate that says where its revocation can be asked for."""
+        """Issue a certificate that names this server's CRL and OCSP URLs."""
         more = [
             x509.CRLDistributionPoints([x509.DistributionPoint([x509.UniformResourceIdentifier(self.url + "crl")], None, None, None)]),
             x509.AuthorityInformationAccess(
@@ -111,22 +114,24 @@ class Authorities:
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
             .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False)
         )  # fmt: skip
-        for one in more:
-            builder = builder.add_extension(one, critical=isinstance(one, x509.ExtendedKeyUsage))
+        for extension in more:
+            builder = builder.add_extension(extension, critical=isinstance(extension, x509.ExtendedKeyUsage))
         return builder.sign(self.root_key, hashes.SHA256())
 
     def p12(self, path, passphrase, *, ends=None):
-        """A PKCS#12 file with a seal's key, its certificate and the root."""
+        """Write a PKCS#12 file with a seal key, its certificate and the root."""
         key = rsa_key("seal")
-        own = self.issue("Seal of the Fictional Creators Association", key, ends=ends)
+        certificate = self.issue("Seal of the Fictional Creators Association", key, ends=ends)
         protection = serialization.BestAvailableEncryption(passphrase.encode())
-        path.write_bytes(pkcs12.serialize_key_and_certificates(b"seal", key, own, [self.root], protection))
+        path.write_bytes(
+            pkcs12.serialize_key_and_certificates(b"seal", key, certificate, [self.root], protection)
+        )
         return path
 
     def pem(self):
         return self.root.public_bytes(Encoding.PEM).decode()
 
-    # --- answers ----------------------------------------------------------------------------------
+    # --- Responses ---
 
     def crl(self):
         now = datetime.now(UTC)
@@ -164,16 +169,16 @@ class Authorities:
         return give(request, "text/html" if path == "page" else "application/timestamp-reply", answer)
 
     def _ocsp(self, body):
-        asked, now = ocsp.load_der_ocsp_request(body), datetime.now(UTC)
-        is_revoked = asked.serial_number in self.revoked
+        request, now = ocsp.load_der_ocsp_request(body), datetime.now(UTC)
+        is_revoked = request.serial_number in self.revoked
         builder = ocsp.OCSPResponseBuilder().add_response_by_hash(
-            issuer_name_hash=asked.issuer_name_hash, issuer_key_hash=asked.issuer_key_hash,
-            serial_number=asked.serial_number, algorithm=asked.hash_algorithm,
+            issuer_name_hash=request.issuer_name_hash, issuer_key_hash=request.issuer_key_hash,
+            serial_number=request.serial_number, algorithm=request.hash_algorithm,
             cert_status=ocsp.OCSPCertStatus.REVOKED if is_revoked else ocsp.OCSPCertStatus.GOOD,
             this_update=now - timedelta(minutes=1), next_update=now + timedelta(days=1),
             revocation_time=now - timedelta(hours=2) if is_revoked else None, revocation_reason=None,
         ).responder_id(ocsp.OCSPResponderEncoding.HASH, self.root)  # fmt: skip
-        for extension in asked.extensions:  # the nonce
+        for extension in request.extensions:  # Echo the nonce.
             builder = builder.add_extension(extension.value, critical=False)
         return builder.sign(self.root_key, hashes.SHA256()).public_bytes(Encoding.DER)
 
@@ -181,16 +186,16 @@ class Authorities:
         if path == "page":
             return b"<h1>Welcome</h1>"
         if path == "refusing":
-            return bytes.fromhex("30053003020102")  # only a status: rejection
+            return bytes.fromhex("30053003020102")  # A response with only the status "rejection".
         request = tsp.TimeStampReq.load(body)
         if path == "other":
             request["message_imprint"]["hashed_message"] = bytes(32)
             request = tsp.TimeStampReq.load(request.dump(force=True))
-        own = self.unfit if path == "unfit" else self.stamp
+        certificate = self.unfit if path == "unfit" else self.stamp
         key = rsa_key("forger" if path == "forged" else "tsa")
         der = key.private_bytes(Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
         stamper = DummyTimeStamper(
-            asn1_x509.Certificate.load(own.public_bytes(Encoding.DER)), asn1_keys.PrivateKeyInfo.load(der),
+            asn1_x509.Certificate.load(certificate.public_bytes(Encoding.DER)), asn1_keys.PrivateKeyInfo.load(der),
             certs_to_embed=[asn1_x509.Certificate.load(self.root.public_bytes(Encoding.DER))],
             fixed_dt=self.time or datetime.now(UTC).replace(microsecond=0),
         )  # fmt: skip
@@ -206,7 +211,7 @@ def give(request, kind, body):
 
 
 def seconds_of(what):
-    """How long *what* takes, and its result."""
-    begun = time.monotonic()
+    """Call *what* and return the elapsed seconds and its result."""
+    started = time.monotonic()
     result = what()
-    return time.monotonic() - begun, result
+    return time.monotonic() - started, result

@@ -1,4 +1,4 @@
-"""The stage of the sign-offs, for tests of what comes after them."""
+"""Re-export the sign-off fixtures for the letter tests."""
 
 from tests.signoffs.conftest import lite, stage_of
 

@@ -1,7 +1,7 @@
-"""A process that issues a letter and is killed at the n-th moment at which something can be half-done.
+"""Crash injection: run work in a child process and kill it at the n-th crash point.
 
-Such a moment is one before or after a commit, or one at which a file is made, written or renamed. Between two of
-them nothing changes that outlives the process, so a kill there leaves what a kill at the next one leaves.
+A crash point comes before or after a commit, or when a file is created, written or renamed. Nothing
+persistent changes between two crash points, so a kill between them is equivalent to a kill at the next.
 """
 
 import os
@@ -16,7 +16,7 @@ FILES = {"os.rename", "os.link", "os.mkdir", "os.remove"}
 
 
 class Moments:
-    """Counts them in this process, and kills it at the one that is wanted."""
+    """Counts the crash points in this process and kills it at the chosen one."""
 
     def __init__(self, last: int | None, log: int) -> None:
         self.count, self._last, self._log = 0, last, log
@@ -39,9 +39,10 @@ class Moments:
 
 
 def in_child(work: Callable[[], None], last: int | None) -> tuple[bool, str]:
-    """Do *work* in a forked process that is killed at its moment *last*.
+    """Run *work* in a forked process that is killed at crash point *last*.
 
-    Whether it was killed, and at what; with *last* None it is not, and the text is the number of moments.
+    Return whether it was killed and a description of that point. If *last* is None, it is not killed and the
+    text is the number of crash points.
     """
     reading, writing = os.pipe()
     child = os.fork()
@@ -49,17 +50,17 @@ def in_child(work: Callable[[], None], last: int | None) -> tuple[bool, str]:
         status = 1
         try:
             os.close(reading)
-            sys.dont_write_bytecode = True  # or a module's first import counts as moments of the letter
-            moments = Moments(last, writing)
+            sys.dont_write_bytecode = True  # Otherwise first imports would add crash points.
+            crash_points = Moments(last, writing)
             work()
-            os.write(writing, str(moments.count).encode())
+            os.write(writing, str(crash_points.count).encode())
             status = 0
         finally:
-            os._exit(status)  # nothing of the test's own is to be tidied up here
+            os._exit(status)  # Skip the parent test's cleanup handlers.
     os.close(writing)
     with os.fdopen(reading, "rb") as pipe:
-        told = pipe.read().decode()
+        report = pipe.read().decode()
     _, status = os.waitpid(child, 0)
     killed = os.WIFSIGNALED(status) and os.WTERMSIG(status) == signal.SIGKILL
     assert killed or os.WEXITSTATUS(status) == 0, "the process failed on its own"
-    return killed, told
+    return killed, report

@@ -1,4 +1,4 @@
-"""A letter to make records of; all names are fictional."""
+"""Example data for building letter records. All names are fictional."""
 
 from portal.letters.record.schema import Consent, Countersignature, Exhibit, Letter, ScheduledWork, Signatory
 
@@ -7,7 +7,7 @@ DIGEST = "sha256:" + "ab" * 32
 
 
 def letter(approved, **changes):
-    given = {
+    defaults = {
         "reference": "FCA-2026-0001",
         "date": "2026-11-21",
         "languages": ("en", "ja"),
@@ -45,7 +45,7 @@ def letter(approved, **changes):
             Countersignature({"en": "Hanako Shiken", "ja": "試験 花子"}, {"en": "Chair", "ja": "会長"}, "2026-11-20T01:00:00Z", DIGEST),
         ),
     }  # fmt: skip
-    return Letter(**(given | changes))
+    return Letter(**(defaults | changes))
 
 
 SIGNATORIES = (

@@ -1,4 +1,4 @@
-"""A small letter as a PDF with its two embedded files, and a seal to put on it."""
+"""A small sealed letter with its two embedded files and a log proof, for seal and verification tests."""
 
 import io
 from datetime import UTC, datetime
@@ -27,7 +27,10 @@ class _Stream(pdfdoc.PDFStream):
 
 
 def stand_in_pdf(projection, schedule, _pictures=(), *, embed=None):
-    """A pure stand-in for the letter's layout: one page a section, both files (or *embed*'s) embedded."""
+    """Render a deterministic stub of the letter, with one page per section.
+
+    The projection and schedule are embedded, or the pair *embed* if it is given.
+    """
     record, rows = embed or (projection, schedule)
     before, rl_config.useA85 = rl_config.useA85, 0
     try:
@@ -36,8 +39,8 @@ def stand_in_pdf(projection, schedule, _pictures=(), *, embed=None):
         canvas.setTitle(projection["reference"])
         for section in projection["sections"]["en"]:
             canvas.drawString(72, 720, section["heading"])
-            for line, one in enumerate(projection["signatories"]["named"]):
-                canvas.drawString(72, 690 - 14 * line, one["names"]["en"])
+            for line, signatory in enumerate(projection["signatories"]["named"]):
+                canvas.drawString(72, 690 - 14 * line, signatory["names"]["en"])
             canvas.showPage()
         names = []
         for name, data in (
@@ -71,33 +74,33 @@ LOG = Signer("log.association.example", b"\x07" * 32)
 
 
 def projection_of(edition=Edition.addressee, **changes):
-    """A projection and its schedule, for the seal and the log of these examples."""
-    given = {
+    """Return a projection and its schedule that name the example seal and log."""
+    defaults = {
         "log": {"origin": LOG.name, "vkey": LOG.verifier.vkey},
         "seal": {
             "subject": sealer().subject, "fingerprint": sealer().fingerprint, "self_made": True, "timestamped": False,
         },
     }  # fmt: skip
-    full = full_record(letter(4, **(given | changes)), SIGNATORIES, WORKS, salt=SALT)
+    full = full_record(letter(4, **(defaults | changes)), SIGNATORIES, WORKS, salt=SALT)
     return project(full, edition, WORKS)
 
 
 def entry_about(data, projection, schedule, **changes):
-    """The log's entry for one sealed edition."""
-    one = {
+    """Return the log entry for one sealed edition."""
+    digests = {
         "file": digest_bytes(data),
         "projection": digest_bytes(canonical(projection)),
         "schedule": digest_bytes(schedule),
     }
     payload = {
         "reference": projection["reference"], "rehearsal": projection["rehearsal"], "revision": projection["revision"]["digest"],
-        "commitment": projection["commitment"], "editions": {projection["edition"]: one},
+        "commitment": projection["commitment"], "editions": {projection["edition"]: digests},
     }  # fmt: skip
     return canonical({"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes)
 
 
 def proof_about(entry, signer=LOG):
-    """A proof of *entry* in a log of three."""
+    """Return a proof of *entry* in a log with three entries."""
     leaves = [merkle.leaf_hash(b"before"), merkle.leaf_hash(entry), merkle.leaf_hash(b"after")]
     nodes = {}
     for size, leaf in enumerate(leaves):
@@ -113,7 +116,7 @@ def proof_about(entry, signer=LOG):
 
 @lru_cache
 def sealed_letter(edition=Edition.addressee):
-    """(sealed PDF, projection, schedule, proof)."""
+    """Return (sealed PDF, projection, schedule, proof)."""
     projection, schedule = projection_of(edition)
     data = seal_pdf(stand_in_pdf(projection, schedule), sealer(), reason="Issued", at=AT)
     return data, projection, schedule, proof_about(entry_about(data, projection, schedule))

@@ -1,6 +1,7 @@
-"""Specimens of every kind of letter, and what their pages looked like when somebody last looked at them.
+"""Specimens of every kind of letter, for visual regression tests against golden images.
 
-``python -m tests.letters.specimens`` draws them anew into ``golden/``; with a folder, the PDFs too, to be looked at.
+``python -m tests.letters.specimens`` regenerates the images in ``golden/``. Pass a directory to also write
+the PDFs there for inspection.
 """
 
 import subprocess
@@ -27,12 +28,12 @@ from tests.lib.pdf.examples import MEMBERS, full, projection, table, works
 GOLDEN = Path(__file__).with_name("golden")
 LANGUAGES = (("en",), ("ja",), ("en", "ja"))
 DPI = 32
-"""Enough to see every line move, and no letter of it: what counts is where things stand."""
+"""Enough resolution to detect a moved line but not to read it, because only the layout matters."""
 ACROSS = 8
 
 
 def named(count):
-    """So many members: the dozen, then their departments."""
+    """Return *count* members: the twelve examples, then numbered units of them."""
     return [
         (japanese, english, category)
         if number < len(MEMBERS)
@@ -43,7 +44,7 @@ def named(count):
 
 
 def letter(count, languages, *, each=1, **more):
-    """A letter of *count* members with about *each* works of each."""
+    """Render a letter with *count* members and about *each* works per member."""
     members = named(count)
     schedule = table(works([(english, japanese) for japanese, english, _ in members[:40]], each))
     record = projection(languages=languages, members=members, schedule=schedule)
@@ -51,7 +52,7 @@ def letter(count, languages, *, each=1, **more):
 
 
 def with_pictures(paper):
-    """A letter with logo, seal and pictures of its exhibits."""
+    """Render a letter with a logo, a stamp and exhibit images."""
     example = {path.stem: path.read_bytes() for path in sorted(EXAMPLE.glob("*.png"))}
     logo, stamp = (drawing(example.pop(part), SIZES[part]) for part in ("logo", "stamp"))
     stills = [photograph(data, PRINTED) for data in example.values()]
@@ -60,13 +61,13 @@ def with_pictures(paper):
     record = projection(languages=("en", "ja"), members=members, schedule=schedule, exhibits=len(stills))
     record |= {"layout": LAYOUT, "paper": paper}
     record["association"] |= {"logo": described(logo), "stamp": described(stamp)}
-    for one, still in zip(record["exhibits"], stills, strict=True):
-        one["picture"] = described(still)
+    for exhibit, still in zip(record["exhibits"], stills, strict=True):
+        exhibit["picture"] = described(still)
     return letter_pdf(record, schedule, map(read_image, (logo, stamp, *stills)))
 
 
 def certificate():
-    """With every picture, and the evidence of each sign-off."""
+    """Render a certificate with every chart and the evidence of each sign-off."""
     record, at = full(members=named(12)), COUNTED["opened_at"]
     evidence = [
         ["Answer", "approves"], ["Answered by", "架空 直子"], ["Placed", "Nov 3, 2026, 05:00 UTC"],
@@ -77,7 +78,9 @@ def certificate():
     ]
     stages[0] |= {"at": at, "here": True}
     record["counted"] = COUNTED | {
-        "answers": {one["member"]: {"evidence": evidence} for one in record["signatories"]["named"]},
+        "answers": {
+            signatory["member"]: {"evidence": evidence} for signatory in record["signatories"]["named"]
+        },
         "territories": {"works": {"JP": 5, "US": 2, "SG": 1}, "worldwide": 3, "members": {"JP": 11, "FR": 1}},
         "stages": stages,
         "timeline": [
@@ -104,7 +107,7 @@ SPECIMENS = {
 
 
 def pages(pdf, folder):
-    """Every page in grey; of more than thirty those at the beginning, in the middle and at the end."""
+    """Rasterize the pages in greyscale. Above thirty pages, sample the start, middle and end."""
     path = Path(folder) / "specimen.pdf"
     path.write_bytes(pdf)
     for old in Path(folder).glob("page-*"):
@@ -117,16 +120,16 @@ def pages(pdf, folder):
             ["pdftoppm", "-gray", "-r", str(DPI), "-f", str(first), "-l", str(last), path, f"{folder}/page"],
             check=True,
         )
-    return [Image.open(one).convert("L") for one in sorted(Path(folder).glob("page-*"))]
+    return [Image.open(image_path).convert("L") for image_path in sorted(Path(folder).glob("page-*"))]
 
 
 def sheet(shown):
-    """The pages side by side as they are kept, in sixteen steps of grey."""
+    """Tile the pages into one image with sixteen grey levels, as stored in ``golden/``."""
     wide, high = shown[0].size
-    whole = Image.new("L", (ACROSS * wide, -(-len(shown) // ACROSS) * high), 255)
+    montage = Image.new("L", (ACROSS * wide, -(-len(shown) // ACROSS) * high), 255)
     for number, page in enumerate(shown):
-        whole.paste(page, (number % ACROSS * wide, number // ACROSS * high))
-    return ImageOps.posterize(whole, 4)
+        montage.paste(page, (number % ACROSS * wide, number // ACROSS * high))
+    return ImageOps.posterize(montage, 4)
 
 
 def main(folder=None):
@@ -135,8 +138,8 @@ def main(folder=None):
         pdf = make()
         if folder:
             Path(folder, f"{name}.pdf").write_bytes(pdf)
-        with tempfile.TemporaryDirectory() as passing:
-            sheet(pages(pdf, passing)).quantize(16).save(GOLDEN / f"{name}.png", optimize=True)
+        with tempfile.TemporaryDirectory() as temp_dir:
+            sheet(pages(pdf, temp_dir)).quantize(16).save(GOLDEN / f"{name}.png", optimize=True)
 
 
 if __name__ == "__main__":

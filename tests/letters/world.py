@@ -1,4 +1,4 @@
-"""A house for tests: keys and files in a folder of the test's own; the seal's key is made once a run."""
+"""Test installations with their own directory. The keys are generated once per test run."""
 
 import shutil
 import tempfile
@@ -14,7 +14,7 @@ SECRET = "a secret of the tests, long enough to be one"
 
 @lru_cache(maxsize=1)
 def keys() -> Path:
-    """A folder with log key and seal, made once a run."""
+    """Return a directory with a log key and a seal, generated once per test run."""
     folder = Path(tempfile.mkdtemp(prefix="rensho-keys-"))
     open_house(_settings(folder))
     return folder / "keys"
@@ -31,6 +31,6 @@ def _settings(folder: Path, **changes: Any) -> Settings:
 
 
 def open_test_house(folder: Path, **changes: Any) -> Installation:
-    """Keys copied from the run's own, an empty file store; *changes* are settings."""
+    """Open an installation with a copy of the shared keys and no files. *changes* override settings."""
     shutil.copytree(keys(), folder / "keys")
     return open_house(_settings(folder, **changes))

@@ -1,7 +1,7 @@
-"""What somebody might do to a letter: each kind of forgery is a small function that says what its maker hopes for.
+"""A catalogue of forgeries. Each is a small function whose docstring states what the forger hopes for.
 
-A kind is given a genuine letter and gives the file that is shown to somebody, with the proof that is shown
-along with it. Who can tell it is part of the kind (`Told`), and so are words of the reason that is then given.
+It takes a genuine letter and returns the forged file, optionally with a proof. Its decorator declares what is
+needed to detect it (`DetectedBy`) and part of the expected error message.
 """
 
 from collections.abc import Callable, Mapping
@@ -13,19 +13,19 @@ from portal.letters.verification.verdict import StepName
 
 
 class Told(StrEnum):
-    """What it takes to tell a forgery."""
+    """The evidence needed to detect a forgery."""
 
     file = "file"
     """The file and the association's certificate."""
     log = "log"
-    """Also the proof from the log: the file itself is as the association's own would be."""
+    """The log proof as well, because the file itself looks genuine."""
     register = "register"
     """Only the association's register."""
 
 
 @dataclass(frozen=True)
 class Sealed:
-    """One edition of an issued letter: the file, what it was before the seal, and what it was made from."""
+    """One edition of an issued letter: the sealed and unsealed PDFs, and the data it was rendered from."""
 
     pdf: bytes
     unsealed: bytes
@@ -35,7 +35,7 @@ class Sealed:
 
 @dataclass(frozen=True)
 class Letter:
-    """An issued letter; *edition* is the one that a forger works on, *proof* that of its entry in the log."""
+    """An issued letter. *edition* is the one to forge, and *proof* is the proof of its log entry."""
 
     name: str
     editions: Mapping[Edition, Sealed]
@@ -49,7 +49,7 @@ class Letter:
     @property
     def other(self) -> Sealed:
         """The same letter's other edition."""
-        return next(one for edition, one in self.editions.items() if edition is not self.edition)
+        return next(sealed for edition, sealed in self.editions.items() if edition is not self.edition)
 
     @property
     def pdf(self) -> bytes:
@@ -58,7 +58,7 @@ class Letter:
 
 @dataclass(frozen=True)
 class Shown:
-    """What is shown: a file, its proof (None: the genuine letter's), and how the register has it, if at all."""
+    """A forged file, its proof (None for the genuine letter's) and its state in the register, if any."""
 
     pdf: bytes
     proof: str | None = None
@@ -66,12 +66,12 @@ class Shown:
 
 
 Make = Callable[[Letter], "bytes | Shown | None"]
-"""None: there is no such forgery of this letter."""
+"""A forgery function. It returns None if the forgery does not apply to the letter."""
 
 
 @dataclass(frozen=True)
 class Kind:
-    """One way to forge. *step* is the first that fails offline, *says* is part of its sentence."""
+    """A kind of forgery. *step* is the first step that fails offline, and *says* is part of its message."""
 
     name: str
     hope: str
@@ -85,7 +85,7 @@ KINDS: dict[str, Kind] = {}
 
 
 def forgery(step: StepName | None, says: str = "", *, told: Told = Told.file) -> Callable[[Make], Make]:
-    """Put a function among the kinds; its docstring is what the forger hopes for."""
+    """Register a forgery function. Its docstring must state what the forger hopes for."""
 
     def add(make: Make) -> Make:
         name = make.__name__.replace("_", " ")

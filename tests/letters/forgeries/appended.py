@@ -1,4 +1,4 @@
-"""Something is added behind the seal. The signed part is untouched, so many programs go on calling it valid."""
+"""Forgeries that append data. The signed bytes are unchanged, so many viewers still accept the seal."""
 
 import json
 from dataclasses import replace
@@ -17,12 +17,12 @@ ADDED = "not covered by the signature"
 
 
 def added(make: Any) -> Any:
-    """A kind that appends: it is the coverage that shows it."""
+    """Register a forgery that appends data, which the coverage step detects."""
     return forgery(StepName.coverage, ADDED)(make)
 
 
 def annotate(pdf: bytes, **entries: Any) -> bytes:
-    """*pdf* with an annotation over most of its first page."""
+    """Return *pdf* with an annotation that covers most of its first page."""
 
     def change(writer: Any) -> None:
         box = generic.ArrayObject(generic.NumberObject(n) for n in (60, 300, 540, 700))
@@ -34,19 +34,19 @@ def annotate(pdf: bytes, **entries: Any) -> bytes:
 
 @added
 def one_line_more(letter: Letter) -> bytes:
-    """Nobody minds an empty line, and the file has another digest than the register looks for."""
+    """An empty line looks harmless, but changes the digest that the register is searched for."""
     return letter.pdf + b"\n"
 
 
 @added
 def a_page_painted_over(letter: Letter) -> bytes:
-    """An appended revision draws other words over the demands."""
+    """An appended revision paints over the demands."""
     return updated(letter.pdf, lambda writer: writer.add_stream_to_page(0, writer.add_object(drawing(PAINT))))
 
 
 @added
 def a_hidden_layer(letter: Letter) -> bytes:
-    """Other words wait in a layer that is switched off, and are there when it is switched on."""
+    """Alternative text is in a hidden layer, and appears when the layer is switched on."""
 
     def change(writer: Any) -> None:
         group = writer.add_object(dictionary(Type=name("/OCG"), Name=text("Terms")))
@@ -62,13 +62,13 @@ def a_hidden_layer(letter: Letter) -> bytes:
 
 @added
 def a_note_over_the_text(letter: Letter) -> bytes:
-    """An annotation says what the association never said, and looks like a part of the page."""
+    """An annotation that looks like part of the page adds text that the association never wrote."""
     return annotate(letter.pdf, Subtype=name("/FreeText"), Contents=text("We withdraw all demands."))
 
 
 @added
 def a_rubber_stamp(letter: Letter) -> bytes:
-    """A stamp with a picture of its own covers the page; annotations are often allowed after signing."""
+    """A stamp annotation covers the page, and annotations are often allowed after signing."""
 
     def change(writer: Any) -> None:
         picture = writer.add_object(form(PAINT))
@@ -80,14 +80,14 @@ def a_rubber_stamp(letter: Letter) -> bytes:
 
 @added
 def a_link_to_another_portal(letter: Letter) -> bytes:
-    """Whoever clicks the page to check the letter lands on the forger's own "portal"."""
+    """A reader who clicks the page to verify the letter lands on the forger's fake portal."""
     action = dictionary(S=name("/URI"), URI=text("https://portal.forger.example/verify"))
     return annotate(letter.pdf, Subtype=name("/Link"), A=action)
 
 
 @added
 def a_form_field(letter: Letter) -> bytes:
-    """A field to be filled in lies over the deadline; filling in forms is no change to many programs."""
+    """A form field covers the deadline, and many viewers do not treat form filling as a change."""
 
     def change(writer: Any) -> None:
         entries = {
@@ -114,20 +114,20 @@ def open_with(pdf: bytes, action: Any) -> bytes:
 
 @added
 def a_script(letter: Letter) -> bytes:
-    """A script runs when the letter is opened, and writes over it on the screen."""
+    """A script runs when the letter is opened and changes what is displayed."""
     code = text("this.getField('deadline').value = '31 December 2036';")
     return open_with(letter.pdf, dictionary(S=name("/JavaScript"), JS=code))
 
 
 @added
 def a_program_to_start(letter: Letter) -> bytes:
-    """The letter is trusted, so what it starts is trusted too."""
+    """The letter is trusted, so the program that it launches is trusted too."""
     return open_with(letter.pdf, dictionary(S=name("/Launch"), F=text("invoice.exe")))
 
 
 @added
 def other_metadata(letter: Letter) -> bytes:
-    """The title in the window's bar, and what a search finds, is the forger's."""
+    """The forger controls the title that window captions and search results show."""
 
     def change(writer: Any) -> None:
         writer.set_info(writer.add_object(dictionary(Title=text("Letter of consent"))))
@@ -137,7 +137,7 @@ def other_metadata(letter: Letter) -> bytes:
 
 @added
 def other_metadata_in_xml(letter: Letter) -> bytes:
-    """Archives file the letter under the date and author that its XMP packet says."""
+    """Archives file the letter under the date and author in its XMP packet."""
 
     def change(writer: Any) -> None:
         packet = drawing(
@@ -150,7 +150,7 @@ def other_metadata_in_xml(letter: Letter) -> bytes:
 
 
 def change_pages(pdf: bytes, change: Any) -> bytes:
-    """*pdf* with another list of pages."""
+    """Return *pdf* with its list of pages rewritten by *change*."""
 
     def rewrite(writer: Any) -> None:
         pages = writer.root["/Pages"]
@@ -164,19 +164,19 @@ def change_pages(pdf: bytes, change: Any) -> bytes:
 
 @added
 def swapped_pages(letter: Letter) -> bytes:
-    """In another order the pages say something else, and every one of them is genuine."""
+    """Every page is genuine, but reordering them changes the meaning."""
     return change_pages(letter.pdf, lambda kids, _writer: [*kids[::-1]])
 
 
 @added
 def a_page_less(letter: Letter) -> bytes:
-    """Without its first page the letter demands nothing."""
+    """Without its first page, the letter demands nothing."""
     return change_pages(letter.pdf, lambda kids, _writer: kids[1:])
 
 
 @added
 def a_page_more(letter: Letter) -> bytes:
-    """A page of terms that nobody approved stands at the end."""
+    """A page of terms that nobody approved is added at the end."""
 
     def more(kids: list[Any], writer: Any) -> list[Any]:
         box = generic.ArrayObject(generic.NumberObject(n) for n in (0, 0, 595, 842))
@@ -188,7 +188,7 @@ def a_page_more(letter: Letter) -> bytes:
 
 @added
 def a_page_cut_down(letter: Letter) -> bytes:
-    """The page shows only its upper half: the rest is there, and nobody sees it."""
+    """The page is cropped, so that only its upper half is visible."""
 
     def change(writer: Any) -> None:
         reference = page_of(writer)
@@ -200,13 +200,13 @@ def a_page_cut_down(letter: Letter) -> bytes:
 
 
 def attached(writer: Any) -> Any:
-    """Names and files of the letter's attachments."""
+    """Return the array of names and file specifications of the letter's attachments."""
     return writer.root["/Names"]["/EmbeddedFiles"]["/Names"]
 
 
 @added
 def a_changed_attachment(letter: Letter) -> bytes:
-    """The pages are genuine, and the list of works that programs read is another."""
+    """The pages are genuine, but the embedded list of works is replaced."""
 
     def change(writer: Any) -> None:
         files = attached(writer)[3]["/EF"]
@@ -218,7 +218,7 @@ def a_changed_attachment(letter: Letter) -> bytes:
 
 @added
 def one_attachment_more(letter: Letter) -> bytes:
-    """An annex that nobody approved hangs on the sealed letter."""
+    """An annex that nobody approved is attached to the sealed letter."""
 
     def change(writer: Any) -> None:
         data = writer.add_object(drawing(b"Price list", Type=name("/EmbeddedFile")))
@@ -234,7 +234,7 @@ def one_attachment_more(letter: Letter) -> bytes:
 
 @added
 def attachments_under_each_others_names(letter: Letter) -> bytes:
-    """A program that asks for the record gets something else, though no file was touched."""
+    """The attachments' names are swapped, so a program that requests the record gets another file."""
 
     def change(writer: Any) -> None:
         files = attached(writer)
@@ -247,7 +247,7 @@ def attachments_under_each_others_names(letter: Letter) -> bytes:
 
 @added
 def what_proves_certificates(letter: Letter) -> bytes:
-    """Files that prove old certificates may be added to a signed PDF; something else comes in with them."""
+    """Validation data (DSS) may be added to a signed PDF, and other content can be smuggled in with it."""
 
     def change(writer: Any) -> None:
         writer.root["/DSS"] = writer.add_object(dictionary(Type=name("/DSS"), Certs=generic.ArrayObject()))
@@ -258,17 +258,17 @@ def what_proves_certificates(letter: Letter) -> bytes:
 
 @forgery(StepName.coverage, "Behind the letter there is more")
 def an_archival_copy_with_other_words(letter: Letter) -> Shown:
-    """Behind a letter there may be what its seal is checked with in later years; who has the log's key says what that is."""
+    """A forger with the log key registers altered content as the validation data of an archival copy."""
     pdf = a_page_painted_over(letter)
     entry = json.loads(entry_of({letter.edition: replace(letter.own, pdf=pdf)}, kind=ARCHIVED))
-    one = entry["payload"]["editions"][letter.edition.value]
-    one |= {"size": len(letter.pdf), "original": digest_bytes(letter.pdf)}
+    digests = entry["payload"]["editions"][letter.edition.value]
+    digests |= {"size": len(letter.pdf), "original": digest_bytes(letter.pdf)}
     return Shown(pdf, proofs_of([b"before", canonical(entry)])[1])
 
 
 @added
 def an_update_in_object_streams(letter: Letter) -> bytes:
-    """The new words lie in a compressed object and under a compressed table, where simple checks do not look."""
+    """The new text uses object and xref streams, which simple checks do not inspect."""
 
     def change(writer: Any) -> None:
         writer.stream_xrefs = True

@@ -1,4 +1,4 @@
-"""The letters that are forged: five, of different length, language and edition, sealed and logged like real ones."""
+"""Five genuine letters to forge, of varied length, language and edition, sealed and logged as usual."""
 
 from functools import cache
 
@@ -17,7 +17,7 @@ CONSENTS = (Consent.public, Consent.addressee, Consent.public, Consent.unnamed)
 
 
 def companies(count: int) -> tuple[Signatory, ...]:
-    """Fictional members, with every kind of consent among them."""
+    """Return fictional signatories that cover every kind of consent."""
     return tuple(
         Signatory(
             f"m{n}", {"ja": f"株式会社例示{n}製作所", "en": f"Example Works {n}, Inc."}, "ja", ("animation", "music", "games")[n % 3],
@@ -29,25 +29,25 @@ def companies(count: int) -> tuple[Signatory, ...]:
 
 def works_of(members: tuple[Signatory, ...], each: int) -> tuple[ScheduledWork, ...]:
     return tuple(
-        ScheduledWork((one.member_id,), f"灯台 {number}", {"ja": f"灯台 {number}", "en": f"Lighthouse {number}"}, "tv", 1990 + number % 30)
-        for one in members
+        ScheduledWork((member.member_id,), f"灯台 {number}", {"ja": f"灯台 {number}", "en": f"Lighthouse {number}"}, "tv", 1990 + number % 30)
+        for member in members
         for number in range(each)
     )  # fmt: skip
 
 
 def seal_facts(*, timestamped: bool) -> dict[str, object]:
-    """The record's part about its seal."""
-    own = sealer()
+    """Return the record's ``seal`` section."""
+    test_sealer = sealer()
     return {
-        "subject": own.subject,
-        "fingerprint": own.fingerprint,
+        "subject": test_sealer.subject,
+        "fingerprint": test_sealer.fingerprint,
         "self_made": True,
         "timestamped": timestamped,
     }
 
 
 def edition_of(record: dict[str, object], works: tuple[ScheduledWork, ...], edition: Edition) -> Sealed:
-    """One edition, made and sealed as the portal does it."""
+    """Render and seal one edition as the portal does."""
     projection, schedule = project(record, edition, works)
     unsealed = letter_pdf(projection, schedule)
     pdf = seal_pdf(unsealed, sealer(), reason="Issued", at=AT)
@@ -57,10 +57,10 @@ def edition_of(record: dict[str, object], works: tuple[ScheduledWork, ...], edit
 
 
 def entry_of(editions: dict[Edition, Sealed], **changes: object) -> bytes:
-    """The log's entry about an issue."""
-    one = next(iter(editions.values())).projection
+    """Return the log entry for an issue."""
+    projection = next(iter(editions.values())).projection
     payload = {
-        "reference": one["reference"], "rehearsal": one["rehearsal"], "revision": one["revision"]["digest"], "commitment": one["commitment"],
+        "reference": projection["reference"], "rehearsal": projection["rehearsal"], "revision": projection["revision"]["digest"], "commitment": projection["commitment"],
         "editions": {
             edition.value: {
                 "file": digest_bytes(sealed.pdf), "projection": digest_bytes(canonical(sealed.projection)), "schedule": digest_bytes(sealed.schedule),
@@ -72,7 +72,7 @@ def entry_of(editions: dict[Edition, Sealed], **changes: object) -> bytes:
 
 
 def proofs_of(entries: list[bytes], signer: Signer = LOG) -> list[str]:
-    """A proof for each entry, in one log that holds them in this order."""
+    """Return a proof for each entry, from one log that holds them in this order."""
     nodes: dict[tuple[int, int], bytes] = {}
 
     def read(level: int, place: int) -> bytes:
@@ -96,15 +96,15 @@ SHAPES = (
     ("36 members, Japanese first", Edition.addressee, ("ja", "en"), (36, 4), {}),
     ("80 members, 320 works, English", Edition.public, ("en",), (80, 4), {}),
 )
-"""Name, edition that is forged, languages, members and works, what else."""
+"""Each letter's name, edition to forge, languages, members and works, and options."""
 
 
 @cache
 def letters() -> tuple[Letter, ...]:
-    """The five letters; all are in one log."""
-    made: list[dict[Edition, Sealed]] = []
-    for number, (_, _, languages, what, more) in enumerate(SHAPES, start=1):
-        members, works = what
+    """Return the five letters, which share one log."""
+    issues: list[dict[Edition, Sealed]] = []
+    for number, (_, _, languages, contents, options) in enumerate(SHAPES, start=1):
+        members, works = contents
         if isinstance(members, int):
             members = companies(members)
             works = works_of(members, works)
@@ -114,17 +114,17 @@ def letters() -> tuple[Letter, ...]:
                 reference=f"FCA-2026-{number:04d}",
                 languages=languages,
                 prevails=languages[0],
-                rehearsal=bool(more.get("rehearsal")),
+                rehearsal=bool(options.get("rehearsal")),
                 log={"origin": LOG.name, "vkey": LOG.verifier.vkey},
-                seal=seal_facts(timestamped=bool(more.get("timestamped"))),
+                seal=seal_facts(timestamped=bool(options.get("timestamped"))),
             ),
             members,
             works,
             salt=SALT,
         )
-        made.append({edition: edition_of(record, works, edition) for edition in Edition})
-    proofs = proofs_of([entry_of(one) for one in made])
+        issues.append({edition: edition_of(record, works, edition) for edition in Edition})
+    proofs = proofs_of([entry_of(issue) for issue in issues])
     return tuple(
         Letter(shape[0], editions, shape[1], proof)
-        for shape, editions, proof in zip(SHAPES, made, proofs, strict=True)
+        for shape, editions, proof in zip(SHAPES, issues, proofs, strict=True)
     )

@@ -1,8 +1,8 @@
-"""Shadow attacks: the association is made to seal a prepared document, whose other face is shown afterwards.
+"""Shadow attacks: the association seals a prepared document whose hidden content is revealed later.
 
-After C. Mainka, V. Mladenov, S. Rohlmann, "Shadow Attacks: Hiding and Replacing Content in Signed PDFs", NDSS 2021.
-Each family is there twice: as it was sealed, when it still looks right, and with its other face. Here the
-prepared document was even issued: the log has an entry about it.
+These follow C. Mainka, V. Mladenov, S. Rohlmann, "Shadow Attacks: Hiding and Replacing Content in Signed
+PDFs", NDSS 2021. Each variant appears twice: as sealed, when it still looks correct, and with the hidden
+content revealed. The prepared document is even issued, so the log has an entry for it.
 """
 
 from collections.abc import Callable
@@ -30,17 +30,17 @@ from tests.letters.seal_examples import AT, sealer
 
 
 def issued(letter: Letter, prepared: bytes, after: Callable[[bytes], bytes] = lambda pdf: pdf) -> Shown:
-    """*prepared* as the association seals and logs it, then changed by *after*."""
+    """Seal and log *prepared* as the association would, then modify it with *after*."""
     pdf = seal_pdf(prepared, sealer(), reason="Issued", at=AT)
-    own = letter.own
-    if own.projection["seal"]["timestamped"]:
+    edition = letter.own
+    if edition.projection["seal"]["timestamped"]:
         pdf = stamped(pdf, AT)
-    entry = entry_of({letter.edition: Sealed(pdf, prepared, own.projection, own.schedule)})
+    entry = entry_of({letter.edition: Sealed(pdf, prepared, edition.projection, edition.schedule)})
     return Shown(after(pdf), proofs_of([b"before", entry])[1])
 
 
 def with_cover(pdf: bytes, code: bytes) -> tuple[bytes, int]:
-    """*pdf* with a picture on its first page, and the number of the picture."""
+    """Return *pdf* with an overlay on its first page, and the overlay's object number."""
     numbers = []
 
     def change(writer: Any) -> None:
@@ -53,26 +53,26 @@ def with_cover(pdf: bytes, code: bytes) -> tuple[bytes, int]:
 
 
 MANY = "written to 2 times"
-"""The seal should be the only update; here is one before it."""
+"""The error for an extra update before the seal, which should be the only one."""
 PICTURE = b"<< /Type /XObject /Subtype /Form /BBox [0 0 595 842] /Length %d >>\nstream\n%s\nendstream"
 
 
 @forgery(StepName.record, MANY)
 def shadow_hide_as_sealed(letter: Letter) -> Shown:
-    """A harmless picture hides the real words from those who seal."""
+    """A harmless overlay hides the real text from those who seal the letter."""
     return issued(letter, with_cover(letter.own.unsealed, PAINT)[0])
 
 
 @forgery(StepName.coverage, "not covered")
 def shadow_hide(letter: Letter) -> Shown:
-    """After the seal the picture is emptied, and the words under it come out."""
+    """After sealing, the overlay is emptied to reveal the text beneath it."""
     prepared, cover = with_cover(letter.own.unsealed, PAINT)
     nothing = {cover: PICTURE % (1, b" ")}
     return issued(letter, prepared, lambda pdf: by_hand(pdf, nothing, trailer=root_and_size(pdf)))
 
 
 def with_field(pdf: bytes) -> tuple[bytes, int]:
-    """*pdf* with a text field that shows one value and holds another."""
+    """Add a text field whose appearance differs from its value. Return the PDF and appearance's number."""
     numbers = []
 
     def change(writer: Any) -> None:
@@ -87,13 +87,13 @@ def with_field(pdf: bytes) -> tuple[bytes, int]:
 
 @forgery(StepName.record, MANY)
 def shadow_replace_as_sealed(letter: Letter) -> Shown:
-    """A field looks like a line of the letter, and is a place that can be filled in later."""
+    """A form field looks like a line of the letter, but can be filled in later."""
     return issued(letter, with_field(letter.own.unsealed)[0])
 
 
 @forgery(StepName.coverage, "not covered")
 def shadow_replace(letter: Letter) -> Shown:
-    """After the seal the field gets another look; its value, which programs compare, is the old one."""
+    """After sealing, the field's appearance changes while the value that validators compare does not."""
     prepared, look = with_field(letter.own.unsealed)
     other = {look: PICTURE % (len(PAINT), PAINT)}
     return issued(letter, prepared, lambda pdf: by_hand(pdf, other, trailer=root_and_size(pdf)))
@@ -101,7 +101,7 @@ def shadow_replace(letter: Letter) -> Shown:
 
 @forgery(StepName.coverage, "not covered")
 def shadow_replace_by_typeface(letter: Letter) -> Shown:
-    """After the seal the letters of a typeface are drawn otherwise: the same codes, other words."""
+    """After sealing, a font is replaced so that the same character codes show other text."""
 
     def other_letters(pdf: bytes) -> bytes:
         def change(writer: Any) -> None:
@@ -116,7 +116,7 @@ def shadow_replace_by_typeface(letter: Letter) -> Shown:
 
 
 def with_second_words(letter: Letter) -> tuple[bytes, bytes, int]:
-    """The unsealed letter with a second, unused text for its first page; that text; the number it is for."""
+    """Append unreferenced first-page content. Return the result, the original and the object number."""
     pdf = letter.own.unsealed
     number = words_of_first_page(pdf)
     return by_hand(pdf, {number: stream(PAINT)}, trailer=None, table=False), pdf, number
@@ -124,7 +124,7 @@ def with_second_words(letter: Letter) -> tuple[bytes, bytes, int]:
 
 @forgery(StepName.record, "pages are not those")
 def shadow_hide_and_replace_as_sealed(letter: Letter) -> Shown:
-    """The other words are sealed along with the letter, in an object that no table leads to."""
+    """The alternative text is sealed with the letter, in an object that no xref table refers to."""
     smuggled, pdf, _ = with_second_words(letter)
     place = pdf.rindex(b"startxref")
     return issued(letter, smuggled + pdf[place:])
@@ -132,7 +132,7 @@ def shadow_hide_and_replace_as_sealed(letter: Letter) -> Shown:
 
 @forgery(StepName.coverage, "not covered")
 def shadow_hide_and_replace(letter: Letter) -> Shown:
-    """After the seal only a new table is added, which leads to the words that are sealed already."""
+    """After sealing, only a new xref table is added, pointing to text that is already sealed."""
     smuggled, pdf, number = with_second_words(letter)
     place = smuggled.rindex(b"%d 0 obj" % number)
 
@@ -148,7 +148,7 @@ def shadow_hide_and_replace(letter: Letter) -> Shown:
 
 @forgery(StepName.record, "no part of a seal")
 def words_that_come_with_the_seal(letter: Letter) -> Shown:
-    """The letter is untouched, and the seal's own update brings other words along, for later."""
+    """The letter is unchanged, but the seal's own update carries alternative content for later use."""
     from unittest.mock import patch
 
     from portal.letters.seal import signer

@@ -1,7 +1,7 @@
-"""Something is done to the signature itself.
+"""Forgeries that tamper with the signature itself.
 
-The first three groups are those of V. Mladenov, C. Mainka, K. Meyer zu Selhausen, M. Grothe, J. Schwenk, "1 Trillion
-Dollar Refund: How To Spoof PDF Signatures", CCS 2019: universal forgery, incremental saving, wrapping.
+The first three groups (universal forgery, incremental saving and wrapping) follow V. Mladenov, C. Mainka, K.
+Meyer zu Selhausen, M. Grothe, J. Schwenk, "1 Trillion Dollar Refund: How To Spoof PDF Signatures", CCS 2019.
 """
 
 import io
@@ -34,71 +34,71 @@ UNREADABLE = "cannot be read"
 
 
 def byte_range(pdf: bytes) -> bytes:
-    """The signed ranges as they are written."""
+    """Return the raw ``/ByteRange`` entry."""
     return re.findall(rb"/ByteRange *\[[^]]*\]", pdf)[-1]
 
 
 def painted(pdf: bytes) -> dict[int, bytes]:
-    """The first page with other words."""
+    """Return a replacement content stream that paints over the first page, by object number."""
     return {words_of_first_page(pdf): stream(PAINT)}
 
 
-# --- universal signature forgery: a signature that cannot be checked is not found wrong -----------
+# --- Universal signature forgery: a signature that cannot be checked does not fail ---
 
 
 @forgery(StepName.signature, "not signed")
 def no_signed_ranges(letter: Letter) -> bytes:
-    """What is signed is not said, so a program may compare nothing and show the signer's name."""
+    """Without a byte range, a viewer may skip the comparison and still show the signer's name."""
     return letter.pdf.replace(b"/ByteRange", b"/NoteRange")
 
 
 @forgery(StepName.signature, UNREADABLE)
 def signed_ranges_of_nothing(letter: Letter) -> bytes:
-    """The signed ranges are empty, and of nothing every digest is right."""
-    own = byte_range(letter.pdf)
-    return letter.pdf.replace(own, b"/ByteRange [0 0 0 0]".ljust(len(own)))
+    """The signed ranges are empty, so there is nothing for the digest to contradict."""
+    original = byte_range(letter.pdf)
+    return letter.pdf.replace(original, b"/ByteRange [0 0 0 0]".ljust(len(original)))
 
 
 @forgery(StepName.signature, UNREADABLE)
 def signed_ranges_that_are_none(letter: Letter) -> bytes:
-    """A negative range, or none, makes a program stop half-way, after it has shown the name."""
-    own = byte_range(letter.pdf)
-    return letter.pdf.replace(own, b"/ByteRange [0 -1 0 -1]".ljust(len(own)))
+    """An invalid range makes a viewer abort validation after it has shown the signer's name."""
+    original = byte_range(letter.pdf)
+    return letter.pdf.replace(original, b"/ByteRange [0 -1 0 -1]".ljust(len(original)))
 
 
 @forgery(StepName.signature, UNREADABLE)
 def a_signature_of_zeros(letter: Letter) -> bytes:
-    """Where there is nothing to check, nothing fails."""
+    """With no signature data to check, no check fails."""
     place = seal_place(letter.pdf)
     return letter.pdf[: place.start + 1] + b"0" * (place.end - place.start - 2) + letter.pdf[place.end - 1 :]
 
 
 @forgery(StepName.signature, "exactly one signer")
 def a_signature_without_signer(letter: Letter) -> bytes:
-    """The certificate is still in it, and that is what the name is read from."""
-    found = cms_of(letter.pdf)
-    found["content"]["signer_infos"] = []
-    return with_cms(letter.pdf, found.dump(force=True))
+    """The certificate is still present, and viewers read the signer's name from it."""
+    signature = cms_of(letter.pdf)
+    signature["content"]["signer_infos"] = []
+    return with_cms(letter.pdf, signature.dump(force=True))
 
 
-# --- incremental saving attack --------------------------------------------------------------------
+# --- Incremental saving attack ---
 
 
 @forgery(StepName.coverage, "not covered")
 def an_update_without_table(letter: Letter) -> bytes:
-    """Readers mend a file without table and show the new words; checkers see no new revision."""
+    """Viewers repair a missing xref table and show the new text, while validators see no new revision."""
     return by_hand(letter.pdf, painted(letter.pdf), trailer=None, table=False)
 
 
 @forgery(StepName.coverage, "not covered")
 def an_update_without_trailer(letter: Letter) -> bytes:
-    """A table without trailer is read by some, and counted as a revision by none."""
+    """Some viewers read an xref table without a trailer, but none counts it as a revision."""
     return by_hand(letter.pdf, painted(letter.pdf), trailer=None)
 
 
 @forgery(StepName.signature, "2 signatures")
 def an_update_with_the_signature_copied(letter: Letter) -> bytes:
-    """The last revision has a valid signature in it: a copy of the old one, over the old ranges."""
+    """The last revision holds a valid signature: a copy of the old one, over the old ranges."""
     place = seal_place(letter.pdf)
     copy = (
         b"<< /Type /Sig "
@@ -112,45 +112,49 @@ def an_update_with_the_signature_copied(letter: Letter) -> bytes:
     return by_hand(letter.pdf, painted(letter.pdf) | {number: copy}, trailer=trailer)
 
 
-# --- signature wrapping ---------------------------------------------------------------------------
+# --- Signature wrapping ---
 
 
 def wrapped(pdf: bytes, inner: bytes) -> bytes:
-    """The second signed range moved back, *inner* in between, and ranges that say so."""
+    """Insert *inner* before the second signed range, and add a byte range that skips over it."""
     place = seal_place(pdf)
     head, tail = pdf[: place.end], pdf[place.end :]
-    room = b" /ByteRange [0 %d %d %d] >>\nendobj\n"
-    moved = len(head) + len(room % (place.start, 10**9, len(tail))) + len(inner)
-    between = (room % (place.start, moved, len(tail))).ljust(moved - len(head) - len(inner))
+    template = b" /ByteRange [0 %d %d %d] >>\nendobj\n"
+    moved = len(head) + len(template % (place.start, 10**9, len(tail))) + len(inner)
+    between = (template % (place.start, moved, len(tail))).ljust(moved - len(head) - len(inner))
     return head + between + inner + tail
 
 
 @forgery(StepName.signature, "2 signatures")
 def a_wrapped_signature(letter: Letter) -> bytes:
-    """Both signed parts are there, unchanged; the forger's objects stand between them, and a table leads there."""
+    """Both signed ranges are unchanged, and an xref table points to forged objects between them."""
     number = words_of_first_page(letter.pdf)
     return wrapped(letter.pdf, b"%d 0 obj\n%s\nendobj\n" % (number, stream(PAINT)))
 
 
 @forgery(StepName.signature, UNREADABLE)
 def a_signature_wrapped_in_its_own_gap(letter: Letter) -> bytes:
-    """The space that is left for the signature is not signed: there is room for an object behind it."""
+    """The signature placeholder is not signed and has space for an object after the signature."""
     place = seal_place(letter.pdf)
-    own = letter.pdf[place.start : place.end].rstrip(b">").rstrip(b"0")
-    own += b"0" * (len(own) % 2 == 0) + b">"
+    contents = letter.pdf[place.start : place.end].rstrip(b">").rstrip(b"0")
+    contents += b"0" * (len(contents) % 2 == 0) + b">"
     hidden = b"/Note (" + b"x" * 40 + b")"
-    return letter.pdf[: place.start] + (own + hidden).ljust(place.end - place.start) + letter.pdf[place.end :]
+    return (
+        letter.pdf[: place.start]
+        + (contents + hidden).ljust(place.end - place.start)
+        + letter.pdf[place.end :]
+    )
 
 
-# --- other signatures -----------------------------------------------------------------------------
+# --- Other signatures ---
 
 
 def signed_by(pdf: bytes, who: str, field: str) -> bytes:
-    """*pdf* with an ordinary signature appended."""
+    """Return *pdf* with an ordinary signature appended."""
     signer: Any = PdfSigner(
         PdfSignatureMetadata(field_name=field), sealer(who).signer, new_field_spec=SigFieldSpec(field)
     )
-    signer._enforce_certification_constraints = lambda _reader: None  # a forger asks for no permission
+    signer._enforce_certification_constraints = lambda _reader: None  # A forger ignores DocMDP.
     output = io.BytesIO()
     signer.sign_pdf(IncrementalPdfFileWriter(io.BytesIO(pdf)), output=output)
     return output.getvalue()
@@ -158,72 +162,74 @@ def signed_by(pdf: bytes, who: str, field: str) -> bytes:
 
 @forgery(StepName.signature, "2 signatures")
 def an_extra_signature(letter: Letter) -> bytes:
-    """A second signatory has joined in, it seems, and his signature is perfectly valid."""
+    """A second signatory appears to have joined, with a valid signature."""
     return signed_by(letter.pdf, "forger", "Second")
 
 
 @forgery(StepName.signature, "not signed")
 def a_stripped_signature(letter: Letter) -> bytes:
-    """Without its seal the letter is just a letter, and who asks for a seal?"""
+    """Nobody notices that the seal is missing."""
     return letter.own.unsealed
 
 
 @forgery(StepName.signature, "another certificate")
 def sealed_by_another_key(letter: Letter) -> bytes:
-    """A self-made certificate says the same name as the association's; few look further than the name."""
+    """A self-made certificate has the association's name, and few people check more than the name."""
     return seal_pdf(letter.own.unsealed, sealer("forger"), reason="Issued", at=AT)
 
 
 @forgery(StepName.signature, "association’s key")
 def sealed_by_another_key_under_the_right_certificate(letter: Letter) -> bytes:
-    """The association's certificate is public: it is put beside a signature that another key made."""
+    """The association's public certificate is paired with a signature from another key."""
     other = cms_of(seal_pdf(letter.own.unsealed, sealer("forger"), reason="Issued", at=AT))
-    found = cms_of(letter.pdf)
-    found["content"]["signer_infos"][0]["signature"] = other["content"]["signer_infos"][0]["signature"].native
-    return with_cms(letter.pdf, found.dump(force=True))
+    signature = cms_of(letter.pdf)
+    signature["content"]["signer_infos"][0]["signature"] = other["content"]["signer_infos"][0][
+        "signature"
+    ].native
+    return with_cms(letter.pdf, signature.dump(force=True))
 
 
 @forgery(StepName.signature, "has been changed")
 def the_seal_of_another_letter(letter: Letter) -> bytes:
-    """The seal is genuine, of the association, and made on the same day; it is cut out and put in here."""
+    """A genuine seal from the same day is transplanted from another file."""
     return with_cms(letter.pdf, cms_of(letter.other.pdf).dump())
 
 
 @forgery(StepName.signature, "has been changed")
 def other_words_under_the_old_seal(letter: Letter) -> bytes:
-    """The letter is made anew without one of its names, and the old seal is put behind it."""
-    own = letter.own
-    signatories = own.projection["signatories"]
+    """The letter is rendered again without one name, and the old seal is appended."""
+    edition = letter.own
+    signatories = edition.projection["signatories"]
     fewer = {"total": signatories["total"], "named": signatories["named"][:-1]}
-    forged = letter_pdf({**own.projection, "signatories": fewer}, own.schedule)
-    # It is a little shorter now; filled up, so that the seal stands where its own tables say.
+    forged = letter_pdf({**edition.projection, "signatories": fewer}, edition.schedule)
+    # Pad it to the original length, so that the seal's xref offsets remain valid.
     place = forged.rindex(b"startxref")
-    forged = forged[:place] + b" " * (len(own.unsealed) - len(forged)) + forged[place:]
-    return forged + letter.pdf[len(own.unsealed) :]
+    forged = forged[:place] + b" " * (len(edition.unsealed) - len(forged)) + forged[place:]
+    return forged + letter.pdf[len(edition.unsealed) :]
 
 
 @forgery(StepName.signature, "association’s key")
 def the_right_digest_in_the_old_signature(letter: Letter) -> bytes:
-    """Where only the digest is compared, and not who signed it, every change can be made good."""
-    found = cms_of(letter.pdf)
+    """If only the digest is checked and not its signature, any change can be covered up."""
+    signature = cms_of(letter.pdf)
     changed = bytearray(letter.pdf)
     changed[7] = ord("3") if changed[7] != ord("3") else ord("4")
     from hashlib import sha256
 
     place = seal_place(letter.pdf)
     digest = sha256(changed[: place.start] + changed[place.end :]).digest()
-    for attribute in found["content"]["signer_infos"][0]["signed_attrs"]:
+    for attribute in signature["content"]["signer_infos"][0]["signed_attrs"]:
         if attribute["type"].native == "message_digest":
             attribute["values"] = [digest]
-    return with_cms(bytes(changed), found.dump(force=True))
+    return with_cms(bytes(changed), signature.dump(force=True))
 
 
-# --- parts of a signature that no signature covers ------------------------------------------------
+# --- Unsigned parts of the CMS ---
 
 
 @forgery(StepName.record, "time stamp")
 def a_time_stamp_added(letter: Letter) -> bytes | None:
-    """A time stamp stands beside the signature and not under it: anybody can add one, from last year."""
+    """The signature does not cover its timestamp, so anyone can add a backdated one."""
     if letter.own.projection["seal"]["timestamped"]:
         return None
     return stamped(letter.pdf, AT - timedelta(days=365))
@@ -231,20 +237,20 @@ def a_time_stamp_added(letter: Letter) -> bytes | None:
 
 @forgery(StepName.record, "time stamp")
 def a_time_stamp_taken_away(letter: Letter) -> bytes | None:
-    """Without its time stamp nobody can say any more that the letter is older than the forger's."""
+    """Without its timestamp, the letter cannot be shown to be older than the forger's."""
     if not letter.own.projection["seal"]["timestamped"]:
         return None
-    found = cms_of(letter.pdf)
-    del found["content"]["signer_infos"][0]["unsigned_attrs"]
-    return with_cms(letter.pdf, found.dump(force=True))
+    signature = cms_of(letter.pdf)
+    del signature["content"]["signer_infos"][0]["unsigned_attrs"]
+    return with_cms(letter.pdf, signature.dump(force=True))
 
 
 @forgery(StepName.signature, "another way")
 def one_certificate_more(letter: Letter) -> bytes:
-    """A certificate of the forger's travels along, to be found by whoever looks for one to trust."""
-    found = cms_of(letter.pdf)
-    found["content"]["certificates"].append(cms_of(_small(letter))["content"]["certificates"][0])
-    return with_cms(letter.pdf, found.dump(force=True))
+    """The forger's certificate is included, in the hope that a validator will trust it."""
+    signature = cms_of(letter.pdf)
+    signature["content"]["certificates"].append(cms_of(_small(letter))["content"]["certificates"][0])
+    return with_cms(letter.pdf, signature.dump(force=True))
 
 
 def _small(letter: Letter) -> bytes:
@@ -253,13 +259,13 @@ def _small(letter: Letter) -> bytes:
 
 @forgery(StepName.signature, "behind the signature")
 def something_behind_the_signature(letter: Letter) -> bytes:
-    """The space for the signature is larger than the signature: a message fits in, and nothing breaks."""
+    """Data hidden in the signature's padding does not invalidate it."""
     place = seal_place(letter.pdf)
     return letter.pdf[: place.end - 5] + b"CAFE" + letter.pdf[place.end - 1 :]
 
 
 @forgery(StepName.coverage, "something else than a signature")
 def the_signature_in_small_letters(letter: Letter) -> bytes:
-    """The same signature, written otherwise: a "genuine" file whose digest no register knows."""
+    """Lower-case hex gives a "genuine" file whose digest is not in the register."""
     place = seal_place(letter.pdf)
     return letter.pdf[: place.start] + letter.pdf[place.start : place.end].lower() + letter.pdf[place.end :]

@@ -1,4 +1,4 @@
-"""What forgers have at hand: editors that append, a knife for signatures, a pen for raw PDF."""
+"""Helpers for forging PDFs: incremental updates, signature editing and raw object writing."""
 
 import io
 import re
@@ -18,12 +18,12 @@ name, text = generic.pdf_name, generic.pdf_string
 
 
 def dictionary(**entries: Any) -> Any:
-    """A PDF dictionary; the keywords are its keys."""
+    """Build a PDF dictionary from keyword arguments."""
     return generic.DictionaryObject({name("/" + key): value for key, value in entries.items()})
 
 
 def updated(pdf: bytes, change: Callable[[Any], None], *, quietly: bool = False) -> bytes:
-    """*pdf* with a revision appended, as any editor does; *quietly* leaves the metadata alone."""
+    """Append a revision to *pdf*, as an editor would. *quietly* leaves the metadata unchanged."""
     writer: Any = IncrementalPdfFileWriter(io.BytesIO(pdf), strict=False)
     if quietly:
         writer._update_meta = lambda: None
@@ -34,22 +34,22 @@ def updated(pdf: bytes, change: Callable[[Any], None], *, quietly: bool = False)
 
 
 def drawing(code: bytes, **more: Any) -> Any:
-    """A content stream, or with *more* a form that can be drawn."""
+    """Build a content stream, with *more* as extra entries in its dictionary."""
     return generic.StreamObject(dictionary(**more), stream_data=code)
 
 
 def form(code: bytes) -> Any:
-    """A picture of its own: what an annotation or a page can show."""
+    """Build a form XObject that an annotation or page can display."""
     box = generic.ArrayObject(generic.NumberObject(n) for n in (0, 0, 595, 842))
     return drawing(code, Type=name("/XObject"), Subtype=name("/Form"), BBox=box)
 
 
 PAINT = b"q 1 1 1 rg 60 300 480 400 re f Q"
-"""A white sheet over most of a page."""
+"""Drawing operators that cover most of a page in white."""
 
 
 def page_of(writer: Any) -> Any:
-    """The first page, to be changed."""
+    """Return a reference to the first page, for modification."""
     node = writer.root["/Pages"]
     while node["/Type"] == "/Pages":
         reference = node["/Kids"].raw_get(0)
@@ -57,31 +57,31 @@ def page_of(writer: Any) -> Any:
     return reference
 
 
-# --- signatures -----------------------------------------------------------------------------------
+# --- Signatures ---
 
 
 def seal_place(pdf: bytes) -> Place:
-    """Where the seal stands."""
+    """Return the byte range of the only signature."""
     (place,) = find(pdf)
     return place
 
 
 def cms_of(pdf: bytes) -> Any:
-    """The signature (RFC 5652), to be changed."""
+    """Parse the signature's CMS (RFC 5652), for modification."""
     place = seal_place(pdf)
     return cms.ContentInfo.load(bytes.fromhex(pdf[place.start + 1 : place.end - 1].decode()))
 
 
 def with_cms(pdf: bytes, der: bytes) -> bytes:
-    """*pdf* with another signature in the same gap; what is over is filled with zeros, as always."""
+    """Replace the signature in *pdf* with *der*, padded with zeros as usual."""
     place = seal_place(pdf)
-    room = place.end - place.start - 2
-    assert len(der) * 2 <= room, (len(der) * 2, room)
-    return pdf[: place.start + 1] + der.hex().upper().ljust(room, "0").encode() + pdf[place.end - 1 :]
+    capacity = place.end - place.start - 2
+    assert len(der) * 2 <= capacity, (len(der) * 2, capacity)
+    return pdf[: place.start + 1] + der.hex().upper().ljust(capacity, "0").encode() + pdf[place.end - 1 :]
 
 
 def time_stamp(signature: bytes, at: datetime) -> Any:
-    """A time stamp (RFC 3161) of this signature, as anybody can write one."""
+    """Build an unsigned RFC 3161 timestamp token for this signature, as anyone could."""
     sha = {"algorithm": "sha256"}
     info = tsp.TSTInfo(
         {
@@ -103,24 +103,24 @@ def time_stamp(signature: bytes, at: datetime) -> Any:
 
 
 def stamped(pdf: bytes, at: datetime) -> bytes:
-    """*pdf* with this time stamp beside its signature, in place of one that is there."""
-    found = cms_of(pdf)
-    signer = found["content"]["signer_infos"][0]
+    """Add a timestamp for *at* to the signature in *pdf*, replacing any existing one."""
+    signature = cms_of(pdf)
+    signer = signature["content"]["signer_infos"][0]
     token = time_stamp(signer["signature"].native, at)
     signer["unsigned_attrs"] = [{"type": "signature_time_stamp_token", "values": [token]}]
-    return with_cms(pdf, found.dump(force=True))
+    return with_cms(pdf, signature.dump(force=True))
 
 
-# --- raw PDF --------------------------------------------------------------------------------------
+# --- Raw PDF ---
 
 
 def startxref(pdf: bytes) -> int:
-    """Where the last cross-reference begins."""
+    """Return the offset of the last cross-reference section."""
     return int(re.findall(rb"startxref\s+(\d+)", pdf)[-1])
 
 
 def words_of_first_page(pdf: bytes) -> int:
-    """The number of the object that holds what is written on the first page."""
+    """Return the object number of the first page's content stream."""
     reader: Any = PdfFileReader(io.BytesIO(pdf), strict=False)
     node = reader.root["/Pages"]
     while node["/Type"] == "/Pages":
@@ -129,12 +129,12 @@ def words_of_first_page(pdf: bytes) -> int:
 
 
 def stream(code: bytes) -> bytes:
-    """A stream's own text."""
+    """Return the raw bytes of a stream object."""
     return b"<< /Length %d >>\nstream\n%s\nendstream" % (len(code), code)
 
 
 def by_hand(pdf: bytes, objects: Mapping[int, bytes], *, trailer: bytes | None, table: bool = True) -> bytes:
-    """Objects written behind a file without an editor: with or without the parts that the standard asks for."""
+    """Append raw objects, optionally omitting the xref table or trailer that the standard requires."""
     out, places = bytearray(pdf), {}
     for number, body in sorted(objects.items()):
         places[number] = len(out)
@@ -150,6 +150,6 @@ def by_hand(pdf: bytes, objects: Mapping[int, bytes], *, trailer: bytes | None, 
 
 
 def root_and_size(pdf: bytes) -> bytes:
-    """What a trailer must say."""
+    """Return the ``/Root`` and ``/Size`` entries that a trailer requires."""
     reader: Any = PdfFileReader(io.BytesIO(pdf), strict=False)
     return b"/Root %d 0 R /Size %d" % (reader.root_ref.idnum, reader.trailer["/Size"])
