@@ -1,7 +1,7 @@
-"""The daily checkpoint before third parties: witnesses cosign it, a time-stamp authority anchors it.
+"""Have the daily checkpoint cosigned by witnesses and time-stamped by a time-stamp authority.
 
-The association signs its own log, so that signature alone says nothing of *when*, nor that there is only one
-log. Nothing waits for these parties: who does not answer is asked again an hour later.
+The association's own signature proves neither when a checkpoint existed nor that there is only one log.
+Nothing blocks on these third parties: one that does not respond is retried an hour later.
 """
 
 from __future__ import annotations
@@ -29,19 +29,22 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib import http_client
 
 SECONDS: Final = 10.0
-"""How long a witness may take for one answer."""
+"""The timeout for one request to a witness, in seconds."""
 SKEW: Final = timedelta(hours=1)
-"""How far a party's time may be from ours; what is kept here can never be corrected."""
+"""The maximum clock skew between a third party and us. A stored attestation can never be corrected."""
 _MAX_BYTES: Final = 128 * 1024
 _REACH: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
-"""Addresses are the operator's own setting, and what is answered is signed."""
+"""Permissive, because the operator configures the URLs and the responses are signed."""
 
 _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
 class Attester:
-    """A third party. ``ask`` gives its evidence of a checkpoint and the time in it, or raises `PortalError`."""
+    """A witness or time-stamp authority.
+
+    ``ask`` returns its evidence for a checkpoint and the time stated in it, or raises `PortalError`.
+    """
 
     kind: Attested
     name: str
@@ -50,7 +53,7 @@ class Attester:
 
 @dataclass(frozen=True)
 class Attestation:
-    """That a party has seen the log with ``size`` entries at ``at``, by its own clock."""
+    """A record that a third party saw the log with ``size`` entries at ``at``, by its own clock."""
 
     kind: Attested
     name: str
@@ -59,46 +62,49 @@ class Attestation:
 
 
 def witness(vkey: str, url: str) -> Attester:
-    """The witness with this key and submission prefix. Raises `NoteError` for a key that is none."""
+    """Return a witness with this key and submission prefix. Raises `NoteError` for an invalid key."""
     key = Cosigner.parse(vkey)
     return Attester(Attested.cosigned, key.name, partial(_cosigned, key, url))
 
 
 def anchor(name: str, stamp: Callable[[bytes], tuple[bytes, datetime]]) -> Attester:
-    """A time-stamp authority; *stamp* gives its token (RFC 3161) of some bytes, and the time in it."""
+    """Return a time-stamp authority. *stamp* returns an RFC 3161 token for some bytes, and its time."""
     return Attester(Attested.stamped, name, lambda _act, point: stamp(point.text.encode()))
 
 
-def _cosigned(key: Cosigner, url: str, act: Actor, point: SignedCheckpoint) -> tuple[bytes, datetime]:
-    # The witness says where it stands: our own notes of that would be wrong after an answer that was lost.
-    answer = _submit(url, submission(0, (), point.text))
-    if answer.status == 409 and answer.body.strip().isdigit() and len(answer.body) <= 20:
-        old = int(answer.body)
-        if old > point.size:
+def _cosigned(key: Cosigner, url: str, act: Actor, checkpoint: SignedCheckpoint) -> tuple[bytes, datetime]:
+    # Let the witness report the size it last saw. A local record of it would be wrong after a lost response.
+    response = _submit(url, submission(0, (), checkpoint.text))
+    if response.status == 409 and response.body.strip().isdigit() and len(response.body) <= 20:
+        old = int(response.body)
+        if old > checkpoint.size:
             raise PortalError(
                 msg(
                     "The witness has seen this log with %(seen)s entries, more than the %(now)s shown to it. "
                     "See whether the database is an old one, or another installation uses the log’s key.",
                     seen=old,
-                    now=point.size,
+                    now=checkpoint.size,
                 )
             )
-        proof = db.read(lambda session, _act: log.consistency(session, old, point.size), act)
-        answer = _submit(url, submission(old, proof, point.text))
-    if answer.status != 200:
-        raise PortalError(_refusal(answer.status))
+        proof = db.read(lambda session, _act: log.consistency(session, old, checkpoint.size), act)
+        response = _submit(url, submission(old, proof, checkpoint.text))
+    if response.status != 200:
+        raise PortalError(_refusal(response.status))
     try:
-        line, seconds = key.cosignature(split_note(point.text)[0], answer.body.decode(errors="replace"))
+        line, seconds = key.cosignature(
+            split_note(checkpoint.text)[0], response.body.decode(errors="replace")
+        )
     except NoteError as error:
         raise PortalError(error.sentence) from error
-    return line.encode(), datetime.fromtimestamp(min(seconds, 1 << 36), UTC)  # within Python's years
+    # Clamp to the range of datetime.
+    return line.encode(), datetime.fromtimestamp(min(seconds, 1 << 36), UTC)
 
 
 def _submit(url: str, body: bytes) -> http_client.Answer:
-    address = f"{url.rstrip('/')}/add-checkpoint"
+    endpoint = f"{url.rstrip('/')}/add-checkpoint"
     try:
         return http_client.call(
-            "POST", address, headers={}, body=body, reach=_REACH, seconds=SECONDS, most_bytes=_MAX_BYTES
+            "POST", endpoint, headers={}, body=body, reach=_REACH, seconds=SECONDS, most_bytes=_MAX_BYTES
         )
     except (OSError, HTTPException, ValueError) as error:
         raise PortalError(msg("No usable answer came (%(reason)s).", reason=error)) from error
@@ -112,57 +118,57 @@ def _refusal(status: int) -> LazyMessage:
     return msg("No usable answer came (%(reason)s).", reason=f"HTTP {status}")
 
 
-# --- asking ---------------------------------------------------------------------------------------
+# --- Requesting attestations ---
 
 
 def owed(
     session: Session, act: Actor, *, parties: Sequence[Attester], at_once: bool = False
 ) -> list[tuple[Attester, SignedCheckpoint]]:
-    """Who has not attested the checkpoint of the day (UTC) yet; with *at_once*, the latest one.
+    """List the parties that have not attested today's (UTC) checkpoint, or the latest with *at_once*.
 
-    The day's is the one that somebody attested today, so that all signatures stand under one.
+    Today's checkpoint is the one that some party has already attested today, so that all sign the same one.
     """
-    point = log.latest_checkpoint(session) if parties else None
-    if point is None or not point.size:
+    checkpoint = log.latest_checkpoint(session) if parties else None
+    if checkpoint is None or not checkpoint.size:
         return []
     midnight = act.at.astimezone(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
     today = sa.select(sa.func.max(LogAttestation.size)).where(LogAttestation.asked_at >= midnight)
     if not at_once and (size := session.scalar(today)):
-        point = _checkpoint(session, size)
-    done = {(one.kind, one.name) for one in _of(session, point.size)}
-    return [(one, point) for one in parties if (one.kind, one.name) not in done]
+        checkpoint = _checkpoint(session, size)
+    done = {(attestation.kind, attestation.name) for attestation in _of(session, checkpoint.size)}
+    return [(party, checkpoint) for party in parties if (party.kind, party.name) not in done]
 
 
 def attest(
     act: Actor, parties: Sequence[Attester], *, at_once: bool = False
 ) -> list[tuple[str, LazyMessage | None]]:
-    """Ask those who are `owed`, outside of any transaction; each name, with what went wrong or None."""
-    told: list[tuple[str, LazyMessage | None]] = []
-    for party, point in db.read(owed, act, parties=parties, at_once=at_once):
+    """Request all pending attestations, outside any transaction. Return (name, error or None) pairs."""
+    results: list[tuple[str, LazyMessage | None]] = []
+    for party, checkpoint in db.read(owed, act, parties=parties, at_once=at_once):
         try:
-            evidence, at = party.ask(act, point)
-            db.run(_keep, act, Attestation(party.kind, party.name, point.size, at), evidence)
-        except PortalError as refused:
-            _log.warning("%s has not attested the log: %s", party.name, refused.sentence)
-            told.append((party.name, refused.sentence))
+            evidence, at = party.ask(act, checkpoint)
+            db.run(_keep, act, Attestation(party.kind, party.name, checkpoint.size, at), evidence)
+        except PortalError as error:
+            _log.warning("%s has not attested the log: %s", party.name, error.sentence)
+            results.append((party.name, error.sentence))
         else:
-            told.append((party.name, None))
-    return told
+            results.append((party.name, None))
+    return results
 
 
-def _keep(session: Session, act: Actor, one: Attestation, evidence: bytes) -> None:
-    # Not an entry of the log: that would give every day something new to attest.
-    if abs(one.at - act.at) > SKEW:
+def _keep(session: Session, act: Actor, attestation: Attestation, evidence: bytes) -> None:
+    # Do not log this: the entry would create something new to attest every day.
+    if abs(attestation.at - act.at) > SKEW:
         raise PortalError(msg("Its clock and this machine’s differ by more than an hour."))
-    row = db.insert(session, LogAttestation).values(**vars(one), evidence=evidence, asked_at=act.at)
+    row = db.insert(session, LogAttestation).values(**vars(attestation), evidence=evidence, asked_at=act.at)
     session.execute(row.on_conflict_do_nothing())
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def latest(session: Session, _act: Actor) -> list[Attestation]:
-    """The last attestation of each party that ever gave one, those of most entries first."""
+    """Return each party's most recent attestation, largest tree size first."""
     party = LogAttestation.kind, LogAttestation.name
     size = sa.func.max(LogAttestation.size)
     query = sa.select(*party, size, sa.func.max(LogAttestation.at)).group_by(*party)
@@ -170,10 +176,11 @@ def latest(session: Session, _act: Actor) -> list[Attestation]:
 
 
 def evidence_of(session: Session, _act: Actor, *, position: int) -> Mapping[str, bytes]:
-    """Files, by name, which show that others saw an entry: of each party the earliest that covers it.
+    """Return the files, by name, that prove that third parties saw the entry at *position*.
 
-    In a folder for each checkpoint: the entry's proof with the cosignatures, the checkpoint as it was
-    stamped, and the time stamps. Raises `NotFound` while nobody has attested the entry.
+    Each party's earliest attestation that covers the entry is used. There is one folder per checkpoint, with
+    the inclusion proof and its cosignatures, the checkpoint as it was stamped, and the time-stamp tokens.
+    Raises `NotFound` if the entry has not been attested yet.
     """
     earliest = (
         sa.select(sa.func.min(LogAttestation.size))
@@ -182,13 +189,13 @@ def evidence_of(session: Session, _act: Actor, *, position: int) -> Mapping[str,
     )
     files: dict[str, bytes] = {}
     for size in sorted(set(session.scalars(earliest))):
-        point, given = _checkpoint(session, size), _of(session, size)
-        lines = "".join(one.evidence.decode() for one in given if one.kind is Attested.cosigned)
-        proof = log.proof_at(session, position, replace(point, text=point.text + lines))
+        checkpoint, attestations = _checkpoint(session, size), _of(session, size)
+        lines = "".join(row.evidence.decode() for row in attestations if row.kind is Attested.cosigned)
+        proof = log.proof_at(session, position, replace(checkpoint, text=checkpoint.text + lines))
         files[f"{size}/entry-{position}.tlog-proof"] = proof.text().encode()
-        files[f"{size}/checkpoint"] = point.text.encode()
-        stamps = (one.evidence for one in given if one.kind is Attested.stamped)
-        files |= {f"{size}/checkpoint.{number}.tst": one for number, one in enumerate(stamps, start=1)}
+        files[f"{size}/checkpoint"] = checkpoint.text.encode()
+        stamps = (row.evidence for row in attestations if row.kind is Attested.stamped)
+        files |= {f"{size}/checkpoint.{number}.tst": token for number, token in enumerate(stamps, start=1)}
     if not files:
         raise NotFound(msg("No witness or time-stamp authority has attested this entry."))
     return files

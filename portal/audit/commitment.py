@@ -1,10 +1,9 @@
-"""What of an entry everybody may read, and what stands in the log only as a salted commitment. Pure.
+"""Encode log entries, either in the clear or as salted commitments.
 
-The log is served to strangers (DESIGN §3.6), so what members do among themselves is not in it: an
-entry is ``{"v", "at", "content"}``, where ``content`` is a hash over a random salt and the canonical
-JSON of what happened. Whoever is given salt and content can check that the entry says exactly that;
-without the salt nobody can find out by trying, however few the possibilities are. Where the salt is
-erased, the entry can never be opened again, and the log stays as valid as it was.
+The log is public, so it must not reveal what members do (invariant 6). Most entries are therefore ``{"v",
+"at", "content"}``, where ``content`` is a hash of a random salt and the event's canonical JSON. Anyone who
+has the salt and the content can verify the entry. Without the salt it cannot be guessed, however few the
+possibilities are. Erasing the salt makes an entry permanently unreadable and leaves the log valid.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from typing import Any, Final
 from portal.core.digest import canonical
 
 KEY_CHANGED: Final = "audit:key:changed"
-"""Names the log's new key, under a signature of the old one: so whoever has that finds the new one."""
+"""Announces the log's new key under a signature of the old one, so that verifiers can follow a rotation."""
 PUBLIC: Final = frozenset(
     {
         KEY_CHANGED,
@@ -29,50 +28,51 @@ PUBLIC: Final = frozenset(
         "letters:letter:superseded",
     }
 )
-"""The kinds that a stranger must be able to read, because letters or the log are verified with them."""
+"""The entry kinds that must be public, because they are needed to verify a letter or the log."""
 SALT_BYTES: Final = 16
 
 
 def is_public(kind: str) -> bool:
-    """Whether entries of this kind are written openly."""
+    """Return whether entries of this kind are written in the clear."""
     return kind in PUBLIC
 
 
 def time_text(at: datetime) -> str:
-    """How an entry says when: RFC 3339 in UTC, to the microsecond."""
+    """Format a time for an entry: RFC 3339 in UTC, with microseconds."""
     return at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
 def person_hash(salt: bytes, person_id: str) -> str:
-    """How an entry names a person: ``sha256:`` over salt and identifier. The salt stays in the row."""
+    """Return an entry's pseudonym for a person: ``sha256:`` over the salt and id. The salt is private."""
     return "sha256:" + sha256(salt + person_id.encode()).hexdigest()
 
 
 def commit(salt: bytes, content: Mapping[str, Any]) -> str:
-    """The commitment to *content*: ``sha256:`` over *salt* and its canonical JSON (RFC 8785)."""
+    """Return the commitment to *content*: ``sha256:`` over *salt* and its canonical JSON (RFC 8785)."""
     return "sha256:" + sha256(salt + canonical(content)).hexdigest()
 
 
 def entry_bytes(content: Mapping[str, Any], at: datetime, salt: bytes) -> bytes:
-    """The entry that is hashed into the log for *content* (``kind``, ``subject``, ``person``, ``payload``).
+    """Return the bytes that are hashed into the log for *content*.
 
-    Open for a public kind, else a commitment under *salt*.
+    *content* has the keys ``kind``, ``subject``, ``person`` and ``payload``. It is written in the clear for a
+    public kind, and otherwise as a commitment under *salt*.
     """
-    head = {"v": 1, "at": time_text(at)}
+    header = {"v": 1, "at": time_text(at)}
     if is_public(content["kind"]):
-        return canonical({**head, **content})
-    return canonical({**head, "content": commit(salt, content)})
+        return canonical({**header, **content})
+    return canonical({**header, "content": commit(salt, content)})
 
 
 def opens(entry: bytes, opening: Mapping[str, Any]) -> bool:
-    """Whether an opening (``salt`` in hexadecimal digits, ``content``) is that of this entry.
+    """Return whether *opening* (a hex ``salt`` and ``content``) matches the entry's commitment.
 
-    An entry that is not a commitment has none.
+    Returns False for an entry that is not a commitment.
     """
     try:
-        told = json.loads(entry)
+        fields = json.loads(entry)
         salt = bytes.fromhex(opening["salt"])
-        # A shorter salt would let part of the content pass for salt, and could be guessed besides.
-        return len(salt) == SALT_BYTES and bool(told["content"] == commit(salt, opening["content"]))
+        # A shorter salt could be guessed, and other lengths would let part of the content pass as salt.
+        return len(salt) == SALT_BYTES and bool(fields["content"] == commit(salt, opening["content"]))
     except (ValueError, KeyError, TypeError, RecursionError):
         return False

@@ -1,6 +1,6 @@
-"""Everything in the log computed again and compared: for ``doctor``, backups and auditors.
+"""Verify the entire audit log by recomputing it, for ``doctor``, backups and auditors.
 
-One pass over the entries in order of position; memory does not grow with their number.
+The check makes one pass over the entries in order and uses constant memory.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _COMMITMENT = {"v", "at", "content"}
 
 @dataclass(frozen=True)
 class LogCheck:
-    """What was found: entries and checkpoints read, and what is wrong (the first hundred things)."""
+    """The result of a check: the number of entries and checkpoints, and the first 100 problems."""
 
     size: int
     checkpoints: int
@@ -43,23 +43,23 @@ class LogCheck:
 
 
 def check(session: Session, key: LogKey | None) -> LogCheck:
-    """Recompute the log and compare it with all that is stored and was signed.
+    """Recompute the log and compare it with everything that is stored or was signed.
 
-    With *key* None the signatures and the key's memory are left out (nodes and roots are not). Asked first
-    in a reading transaction, it is not misled by what others write and sign meanwhile.
+    If *key* is None, signatures and ``checkpoint.last`` are skipped, but nodes and roots are still checked.
+    When called first in a read-only transaction, it is unaffected by concurrent writes and signatures.
     """
     if isinstance(session, db.Reading) and not session.in_transaction():
         session.at_one_moment()
-    forgotten = _memory_problems(session, key) if key else []
-    problems = list(islice(chain(_problems(session, key), forgotten), MAX_PROBLEMS))
+    consistency_problems = _memory_problems(session, key) if key else []
+    problems = list(islice(chain(_problems(session, key), consistency_problems), MAX_PROBLEMS))
     checkpoints = session.scalar(sa.select(sa.func.count()).select_from(LogCheckpoint)) or 0
     return LogCheck(size(session), checkpoints, tuple(problems))
 
 
 def _problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage]:
     roots = _signed_roots(session)
-    edge: dict[tuple[int, int], bytes] = {}
-    made: list[tuple[int, int, bytes]] = []
+    frontier: dict[tuple[int, int], bytes] = {}
+    batch: list[tuple[int, int, bytes]] = []
     expected, nodes = 0, 0
     rows = session.scalars(sa.select(LogEntry).order_by(LogEntry.position).execution_options(yield_per=BATCH))
     for row in rows:
@@ -71,19 +71,19 @@ def _problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage]:
             )
             return
         yield from _entry_problems(row)
-        new = merkle.appended(row.position, merkle.leaf_hash(row.entry), _reader(edge))
-        edge.update({(level, place): value for level, place, value in new})
-        made += new
+        new = merkle.appended(row.position, merkle.leaf_hash(row.entry), _reader(frontier))
+        frontier.update({(level, place): value for level, place, value in new})
+        batch += new
         expected += 1
-        edge = {place: edge[place] for place in merkle.frontier(expected)}
-        if expected in roots and roots.pop(expected) != merkle.root(expected, _reader(edge)):
+        frontier = {place: frontier[place] for place in merkle.frontier(expected)}
+        if expected in roots and roots.pop(expected) != merkle.root(expected, _reader(frontier)):
             yield msg("The checkpoint over %(size)s entries has another root than these.", size=expected)
         session.expunge(row)
-        if len(made) >= BATCH:
-            yield from _node_problems(session, made)
-            nodes, made = nodes + len(made), []
-    yield from _node_problems(session, made)
-    yield from _count_problems(session, expected, nodes + len(made))
+        if len(batch) >= BATCH:
+            yield from _node_problems(session, batch)
+            nodes, batch = nodes + len(batch), []
+    yield from _node_problems(session, batch)
+    yield from _count_problems(session, expected, nodes + len(batch))
     for missing in sorted(roots):
         yield msg("There is a checkpoint over %(size)s entries, but so many there are not.", size=missing)
     if key is not None:
@@ -98,28 +98,28 @@ def _entry_problems(row: LogEntry) -> Iterator[LazyMessage]:
     if merkle.leaf_hash(row.entry) != row.leaf:
         yield msg("Entry %(position)s does not have the hash stored with it.", position=row.position)
     try:
-        told = json.loads(row.entry)
-        is_entry = set(told) in (_OPEN, _COMMITMENT) and canonical(told) == row.entry
+        fields = json.loads(row.entry)
+        is_entry = set(fields) in (_OPEN, _COMMITMENT) and canonical(fields) == row.entry
     except (ValueError, TypeError):
         is_entry = False
     if not is_entry:
         yield msg("Entry %(position)s is not an entry in canonical JSON.", position=row.position)
         return
-    is_commitment = set(told) == _COMMITMENT
+    is_commitment = set(fields) == _COMMITMENT
     if is_commitment and row.salt is not None:
         opening = {"salt": row.salt.hex(), "content": row.content}
         if not commitment.opens(row.entry, opening):
             yield msg(
                 "Entry %(position)s is not opened by the content stored with it.", position=row.position
             )
-    if told["at"] != commitment.time_text(row.at) or not _told_by_row(
-        row, row.content if is_commitment else told
+    if fields["at"] != commitment.time_text(row.at) or not _told_by_row(
+        row, row.content if is_commitment else fields
     ):
         yield msg("Entry %(position)s says something else than its row.", position=row.position)
 
 
 def _told_by_row(row: LogEntry, content: Any) -> bool:
-    """Whether the row's own columns say the same as *content*; nothing is left to compare once erased."""
+    """Return whether the row's columns agree with *content*. Erased content always agrees."""
     if content is None:
         return True
     if not isinstance(content, dict):
@@ -130,14 +130,14 @@ def _told_by_row(row: LogEntry, content: Any) -> bool:
     return (content.get("kind"), content.get("subject")) == (row.kind, row.subject)
 
 
-def _node_problems(session: Session, made: list[tuple[int, int, bytes]]) -> Iterator[LazyMessage]:
+def _node_problems(session: Session, nodes: list[tuple[int, int, bytes]]) -> Iterator[LazyMessage]:
     stored = {
         (level, place): value
         for level, place, value in session.execute(
-            sa.select(LogNode.level, LogNode.place, LogNode.hash).where(sa.or_(*_spans(made)))
+            sa.select(LogNode.level, LogNode.place, LogNode.hash).where(sa.or_(*_spans(nodes)))
         )
     }
-    for level, place, value in made:
+    for level, place, value in nodes:
         if stored.get((level, place)) != value:
             yield msg("Node %(place)s of level %(level)s is missing or wrong.", place=place, level=level)
 
@@ -153,7 +153,7 @@ def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[Lazy
 
 
 def _signed_roots(session: Session) -> dict[int, bytes]:
-    """The root of each stored checkpoint by size, whoever signed it; empty trees are left out."""
+    """Return each stored checkpoint's root by size, whatever its signer. Empty trees are skipped."""
     roots = {}
     for row in session.scalars(sa.select(LogCheckpoint).where(LogCheckpoint.size > 0)):
         try:
@@ -184,8 +184,8 @@ def _memory_problems(session: Session, key: LogKey) -> list[LazyMessage]:
     return []
 
 
-def _spans(made: Iterable[tuple[int, int, bytes]]) -> Iterator[sa.ColumnElement[bool]]:
-    """Where the nodes that neighbouring entries complete lie: on each level they are neighbours too."""
-    for level, nodes in groupby(sorted(made), key=lambda node: node[0]):
+def _spans(batch: Iterable[tuple[int, int, bytes]]) -> Iterator[sa.ColumnElement[bool]]:
+    """Yield one range condition per level: consecutive entries complete consecutive nodes."""
+    for level, nodes in groupby(sorted(batch), key=lambda node: node[0]):
         places = [place for _, place, _ in nodes]
         yield (LogNode.level == level) & LogNode.place.between(places[0], places[-1])

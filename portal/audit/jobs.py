@@ -1,4 +1,4 @@
-"""Background jobs of the log: sign checkpoints and have them attested."""
+"""Background jobs for the audit log: sign checkpoints and collect attestations."""
 
 from __future__ import annotations
 

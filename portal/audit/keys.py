@@ -1,11 +1,11 @@
-"""The log's key on disk, and beside it what it signed last.
+"""The log's signing key on disk, key rotation, and the record of the last signed checkpoint.
 
-The key can be changed: the one before then signs beside the new one for as long as its file is there, so that
-whoever checks with either goes on (C2SP signed-note: signatures of unknown keys are passed over).
+After a rotation, the previous key also signs for as long as its file exists, so verifiers can use either key
+(C2SP signed-note ignores signatures from unknown keys).
 
-``checkpoint.last`` remembers the last checkpoint outside the database, so that a database put back
-from an old copy is noticed: it would otherwise sign a second history (C2SP tlog-checkpoint: "A log
-MUST not sign any checkpoint which is inconsistent with any checkpoint it previously signed").
+``checkpoint.last`` stores the last checkpoint outside the database, to detect a database restored from an old
+backup. Such a database would otherwise fork the log (C2SP tlog-checkpoint: "A log MUST not sign any
+checkpoint which is inconsistent with any checkpoint it previously signed").
 """
 
 from __future__ import annotations
@@ -19,23 +19,23 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 
 REHEARSAL = "/rehearsal"
-"""How the origin of a rehearsal's log ends."""
+"""The suffix of a rehearsal log's origin."""
 BEFORE = "log.seed.before"
-"""The seed of the key before, while that still signs."""
+"""The file with the previous key's seed, which exists while that key still signs."""
 EARLIER = "log.earlier"
-"""The verifier keys of all that signed this log before, a line each, the first one first."""
+"""The file with the verifier keys of all earlier signers, one per line, oldest first."""
 
 
 @dataclass(frozen=True)
 class LogKey:
-    """The signer and the file that remembers its last checkpoint."""
+    """The log's signer and the file that stores its last checkpoint."""
 
     signer: Signer
     memory: Path
     beside: Signer | None = None
-    """The key before, which signs too for a time."""
+    """The previous key, which also signs during a rotation."""
     earlier: tuple[Verifier, ...] = ()
-    """All that signed this log before, the first one first."""
+    """All earlier keys of this log, oldest first."""
 
     @property
     def origin(self) -> str:
@@ -47,27 +47,27 @@ class LogKey:
 
     @property
     def vkey(self) -> str:
-        """The verifier key as text: what is published, printed and compared."""
+        """The verifier key in the text form that is published, printed and compared."""
         return self.verifier.vkey
 
     @property
     def verifiers(self) -> tuple[Verifier, ...]:
-        """Every key by which a checkpoint of this log may be signed; that of today first."""
+        """All keys that may have signed a checkpoint of this log, starting with the current one."""
         return (self.verifier, *self.earlier)
 
     @property
     def first(self) -> Verifier:
-        """The key that the log began with."""
+        """The log's original key."""
         return self.earlier[0] if self.earlier else self.verifier
 
     def sign(self, size: int, root: bytes) -> str:
-        """The signed checkpoint over *size* entries with this *root*."""
+        """Return a signed checkpoint for *size* entries with this *root*."""
         return sign_checkpoint(self.signer, size, root, *([self.beside] if self.beside else []))
 
     def last(self) -> Checkpoint | None:
-        """The last checkpoint signed, as remembered here; None if there is none yet.
+        """Return the last signed checkpoint from the file, or None if there is none yet.
 
-        Raises `NoteError` if the file is not one signed by a key of this log.
+        Raises `NoteError` if the file is not signed by one of this log's keys.
         """
         try:
             note = self.memory.read_text(encoding="utf-8")
@@ -76,15 +76,15 @@ class LogKey:
         return open_checkpoint(note, *self.verifiers)
 
     def remember(self, note: str) -> None:
-        """Keep this signed checkpoint as the last one; on disk when this returns."""
+        """Durably store *note* as the last signed checkpoint."""
         write_whole(self.memory, note.encode(), 0o644, replace=True)
 
 
 def load_or_make_signer(path: Path, origin: str) -> LogKey:
-    """The key whose 32-byte seed is in *path* as 64 hexadecimal digits; made if there is no such file.
+    """Load the key whose 32-byte seed is in *path* as 64 hex digits, creating the file if needed.
 
-    Two processes may do this at once; both get the same key. *origin* becomes the key's name.
-    Raises `NoteError` if the file holds something else or the origin cannot be a name.
+    Concurrent callers get the same key. *origin* becomes the key's name. Raises `NoteError` if the file is
+    malformed or *origin* is not a valid name.
     """
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -92,9 +92,9 @@ def load_or_make_signer(path: Path, origin: str) -> LogKey:
     signer, before, earlier = _signer(path, origin), path.with_name(BEFORE), path.with_name(EARLIER)
     beside = _signer(before, origin) if before.exists() else None
     if beside is not None and beside.verifier == signer.verifier:
-        beside = None  # a change that was cut off before the new key was there
+        beside = None  # A rotation was interrupted before the new key was written.
     lines = earlier.read_text(encoding="utf-8").splitlines() if earlier.exists() else []
-    verifiers = tuple(one for one in map(Verifier.parse, lines) if one != signer.verifier)
+    verifiers = tuple(verifier for verifier in map(Verifier.parse, lines) if verifier != signer.verifier)
     return LogKey(signer, path.with_name("checkpoint.last"), beside, verifiers)
 
 
@@ -109,39 +109,40 @@ def _signer(path: Path, origin: str) -> Signer:
 
 
 def change_key(path: Path, origin: str) -> LogKey:
-    """Put a new key in the place of that in *path*; the old one goes on signing beside it.
+    """Replace the key in *path* with a new one. The old key continues to sign as well.
 
-    Processes that run keep what they have read, so each has to be started anew. Raises `NoteError` while the
-    key before the old one still signs: no more than two do at a time.
+    Running processes must be restarted to load the new key. At most two keys sign at a time, so this raises
+    `NoteError` while the key from the previous rotation still signs.
     """
-    now = load_or_make_signer(path, origin)
+    current = load_or_make_signer(path, origin)
     before = path.with_name(BEFORE)
-    if now.beside is not None:
+    if current.beside is not None:
         raise NoteError(
             msg(
                 "The key before this one still signs too. Remove %(file)s first.",
                 file=before,
             )
         )
-    # In this order, so that nothing is lost wherever it is cut off: the old key is known, kept, and replaced.
-    known = "".join(f"{one.vkey}\n" for one in (*now.earlier, now.verifier))
-    write_whole(path.with_name(EARLIER), known.encode(), 0o644, replace=True)
+    # This order is crash-safe: record the old public key, back up its seed, then replace it.
+    vkeys = "".join(f"{verifier.vkey}\n" for verifier in (*current.earlier, current.verifier))
+    write_whole(path.with_name(EARLIER), vkeys.encode(), 0o644, replace=True)
     write_whole(before, path.read_bytes(), 0o600, replace=True)
     write_whole(path, os.urandom(32).hex().encode() + b"\n", 0o600, replace=True)
     return load_or_make_signer(path, origin)
 
 
 def settled_origin(path: Path, wanted: str, *, insisted: bool) -> str:
-    """The origin of the log whose seed is in *path*: settled at the first start, kept in ``log.origin``.
+    """Return the log's origin, which is fixed at the first start and stored in ``log.origin``.
 
-    A log keeps its name for life, because everything it signed carries it; the address at which the
-    portal is reached may change. *insisted*: somebody asked for *wanted* and not just for an address.
-    Raises `NoteError` where that, or the mark of a rehearsal, contradicts what has been signed.
+    *path* is the seed file. The origin is part of everything the log has signed, so it never changes, even if
+    the portal's URL does. *insisted* means that *wanted* was configured explicitly instead of derived from
+    the URL. Raises `NoteError` if an explicit origin, or the rehearsal suffix, contradicts what has been
+    signed.
     """
-    kept, memory = path.with_name("log.origin"), path.with_name("checkpoint.last")
-    chosen = _first_line(kept) or _first_line(memory) or wanted
+    origin_file, checkpoint_file = path.with_name("log.origin"), path.with_name("checkpoint.last")
+    chosen = _first_line(origin_file) or _first_line(checkpoint_file) or wanted
     if wanted != chosen and (insisted or wanted.endswith(REHEARSAL) != chosen.endswith(REHEARSAL)):
-        if memory.exists():
+        if checkpoint_file.exists():
             raise NoteError(
                 msg(
                     "The log of this installation is called %(settled)s and has signed under that name, so "
@@ -152,9 +153,9 @@ def settled_origin(path: Path, wanted: str, *, insisted: bool) -> str:
                 )
             )
         chosen = wanted
-    if _first_line(kept) != chosen:
+    if _first_line(origin_file) != chosen:
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-        write_whole(kept, f"{chosen}\n".encode(), 0o644, replace=True)
+        write_whole(origin_file, f"{chosen}\n".encode(), 0o644, replace=True)
     return chosen
 
 
@@ -166,24 +167,24 @@ def _first_line(path: Path) -> str | None:
 
 
 def write_whole(path: Path, data: bytes, mode: int, *, replace: bool) -> None:
-    """Write a file that is never seen half-written; without *replace*, the first writer wins."""
-    draft = path.with_name(f".{path.name}.{new_id()}")
-    handle = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
+    """Write a file atomically and durably. Without *replace*, the first writer wins."""
+    temp_path = path.with_name(f".{path.name}.{new_id()}")
+    handle = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
     try:
         with os.fdopen(handle, "wb") as file:
             file.write(data)
             file.flush()
             os.fsync(file.fileno())
         if replace:
-            draft.replace(path)
+            temp_path.replace(path)
         else:
             try:
-                os.link(draft, path)
+                os.link(temp_path, path)
             except FileExistsError:
                 return
         _sync_folder(path.parent)
     finally:
-        draft.unlink(missing_ok=True)
+        temp_path.unlink(missing_ok=True)
 
 
 def _sync_folder(folder: Path) -> None:

@@ -1,10 +1,10 @@
-"""The append-only log: what happened, in a tree whose head the association signs.
+"""The append-only audit log: a Merkle tree whose root the association signs.
 
-An entry is written in the transaction of the change it tells of, as its very last step: the head row
-is the one row every writer needs, so it is locked last and briefly, and no two writers can wait for
-each other over it. Positions have no gaps, because position and entry commit together.
+An entry is written as the last step of the transaction that it records. Every writer needs the head row, so
+that row is locked last and briefly, which rules out deadlocks over it. Positions have no gaps because an
+entry and its position commit together.
 
-Strangers read the entries, so all but a few kinds are written as commitments (`commitment`).
+The entries are public, so all but a few kinds are written as salted commitments (`portal.audit.commitment`).
 """
 
 from __future__ import annotations
@@ -72,13 +72,13 @@ __all__ = [
 T = TypeVar("T")
 
 MAX_BYTES: Final = 65_535
-"""The longest entry C2SP tlog-tiles can carry."""
+"""The maximum size of an entry in C2SP tlog-tiles."""
 _KIND = re.compile(r"[a-z][a-z_]*:[a-z][a-z_]*:[a-z][a-z_]*")
 _WAITING = "audit.log.waiting"
 
 
 class Inconsistent(PortalError):
-    """The log is not the one that was signed before. Nothing may be signed or started on it."""
+    """The log contradicts an earlier signed checkpoint. The portal must not sign or start with it."""
 
     status: ClassVar[int] = 500
     code: ClassVar[str] = "log-inconsistent"
@@ -86,10 +86,10 @@ class Inconsistent(PortalError):
 
 @dataclass(frozen=True)
 class Entry:
-    """One entry as staff read it: its place, what it tells of, and the bytes that are hashed.
+    """A log entry as staff see it: its position, its content and the bytes that are hashed.
 
-    ``content`` has ``kind``, ``subject``, ``person`` (a salted hash) and ``payload``; ``is_public``:
-    whether ``data`` says so openly.
+    ``content`` has the keys ``kind``, ``subject``, ``person`` (a salted hash) and ``payload``. ``is_public``
+    is True if ``data`` contains the content in the clear.
     """
 
     position: int
@@ -105,7 +105,7 @@ class Entry:
 
 @dataclass(frozen=True)
 class OpenEntry:
-    """One entry as a stranger reads it; kind and subject are None where the entry is a commitment."""
+    """A log entry as the public sees it. ``kind`` and ``subject`` are None for a commitment."""
 
     position: int
     kind: str | None
@@ -117,23 +117,22 @@ class OpenEntry:
 
 @dataclass(frozen=True)
 class SignedCheckpoint:
-    """A signed checkpoint: what it covers, the note's text, when it was signed."""
+    """A signed checkpoint: the tree size, the text of the note and the time of signing."""
 
     size: int
     text: str
     at: datetime
 
 
-# --- writing --------------------------------------------------------------------------------------
+# --- Writing ---
 
 
 def append(session: Session, act: Actor, kind: str, subject: str, payload: Mapping[str, Any]) -> None:
-    """Add an entry ``room:thing:verb`` about *subject*, written when the transaction commits.
+    """Add an entry of *kind* (``area:object:verb``) about *subject* when the transaction commits.
 
-    Strangers see what it says only where the kind is a public one (`commitment.PUBLIC`).
-
-    *payload* is JSON without personal data. Raises `ValueError` for a malformed kind, an empty
-    subject or content of more than 65,535 bytes (all mistakes of the caller, found at once).
+    The content is public only for the kinds in `commitment.PUBLIC_KINDS`. *payload* must be JSON without
+    personal data. Raises `ValueError` immediately for a malformed kind, a subject that is empty or longer
+    than 64 characters, or content over 65,535 bytes.
     """
     if not _KIND.fullmatch(kind):
         raise ValueError(f"{kind!r} is not of the form room:thing:verb")
@@ -141,13 +140,16 @@ def append(session: Session, act: Actor, kind: str, subject: str, payload: Mappi
         raise ValueError("an entry is about something with an identifier of at most 64 characters")
     salt = secrets.token_bytes(commitment.SALT_BYTES)
     person = None if act.person_id is None else person_hash(salt, act.person_id)
-    told = canonical({"kind": kind, "subject": subject, "person": person, "payload": payload})
-    content = json.loads(told)  # a copy: what is said later must not change what was said here
+    serialized = canonical({"kind": kind, "subject": subject, "person": person, "payload": payload})
+    # Copy the payload, so that later changes by the caller do not affect the entry.
+    content = json.loads(serialized)
     data = commitment.entry_bytes(content, act.at, salt)
-    if max(len(data), len(told)) > MAX_BYTES:
-        raise ValueError(f"the entry has {max(len(data), len(told))} bytes; at most {MAX_BYTES} are possible")
-    waiting: list[dict[str, Any]] = session.info.setdefault(_WAITING, [])
-    waiting.append(
+    if max(len(data), len(serialized)) > MAX_BYTES:
+        raise ValueError(
+            f"the entry has {max(len(data), len(serialized))} bytes; at most {MAX_BYTES} are possible"
+        )
+    pending: list[dict[str, Any]] = session.info.setdefault(_WAITING, [])
+    pending.append(
         {
             "kind": kind,
             "subject": subject,
@@ -163,26 +165,26 @@ def append(session: Session, act: Actor, kind: str, subject: str, payload: Mappi
 
 
 def _write(session: Session) -> None:
-    """Give the waiting entries their places, and store them with the nodes they complete."""
-    waiting: list[dict[str, Any]] = session.info.pop(_WAITING, [])
-    if not waiting:
+    """Assign positions to the pending entries and store them with the tree nodes they complete."""
+    pending: list[dict[str, Any]] = session.info.pop(_WAITING, [])
+    if not pending:
         return
-    size = _taken(session, len(waiting))
-    # Only those that get their sibling now: for every second entry, none.
-    completed = [key for key in merkle.frontier(size) if (key[1] + 2) << key[0] <= size + len(waiting)]
-    known = _nodes(session, completed)
-    new: list[dict[str, Any]] = []
-    for position, row in enumerate(waiting, start=size):
+    size = _taken(session, len(pending))
+    # Load only the nodes that now gain a sibling. For every other entry there are none.
+    completed = [key for key in merkle.frontier(size) if (key[1] + 2) << key[0] <= size + len(pending)]
+    nodes = _nodes(session, completed)
+    new_nodes: list[dict[str, Any]] = []
+    for position, row in enumerate(pending, start=size):
         row["position"] = position
-        for level, place, value in merkle.appended(position, row["leaf"], lambda *key: known[key]):
-            known[level, place] = value
-            new.append({"level": level, "place": place, "hash": value})
-    db.bulk_insert(session, LogEntry.__table__, waiting)
-    db.bulk_insert(session, LogNode.__table__, new)
+        for level, place, value in merkle.appended(position, row["leaf"], lambda *key: nodes[key]):
+            nodes[level, place] = value
+            new_nodes.append({"level": level, "place": place, "hash": value})
+    db.bulk_insert(session, LogEntry.__table__, pending)
+    db.bulk_insert(session, LogNode.__table__, new_nodes)
 
 
 def _taken(session: Session, count: int) -> int:
-    """Take *count* places at the end of the log, and with them the lock on its head; where they begin."""
+    """Reserve *count* positions at the end of the log and return the first. This locks the head row."""
     while not (grown := _grow(session, count)):
         _make_head(session)
     return int(grown[0].size) - count
@@ -194,7 +196,7 @@ def _grow(count: int) -> sa.Executable:
 
 
 def _locked_head(session: Session) -> LogHead:
-    """The head row, locked; made on the first use."""
+    """Lock and return the head row, creating it on first use."""
     for _ in range(2):
         head = session.get(LogHead, 1, with_for_update=True, populate_existing=True)
         if head is not None:
@@ -215,18 +217,18 @@ def _nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int
 
 
 def _computed(session: Session, compute: Callable[[merkle.Read], T]) -> T:
-    """What *compute* makes of stored nodes, read in one query.
+    """Run *compute* on stored tree nodes, loading them in one query.
 
-    Which nodes it needs depends on sizes and places alone, so a run without values finds them out.
+    The nodes it needs depend only on sizes and positions, so a dry run with dummy hashes identifies them.
     """
-    wanted: list[tuple[int, int]] = []
+    needed: list[tuple[int, int]] = []
 
-    def noted(level: int, place: int) -> bytes:
-        wanted.append((level, place))
+    def record_key(level: int, place: int) -> bytes:
+        needed.append((level, place))
         return merkle.EMPTY_ROOT
 
-    compute(noted)
-    nodes = _nodes(session, wanted)
+    compute(record_key)
+    nodes = _nodes(session, needed)
     return compute(lambda level, place: nodes[level, place])
 
 
@@ -234,27 +236,27 @@ def _root(session: Session, size: int) -> bytes:
     return _computed(session, partial(merkle.root, size))
 
 
-# --- checkpoints ----------------------------------------------------------------------------------
+# --- Checkpoints ---
 
 
 def sign_checkpoint(session: Session, act: Actor, key: LogKey) -> SignedCheckpoint:
-    """A signed checkpoint over all committed entries; the existing one if none came since.
+    """Sign a checkpoint over all committed entries, or return the latest one if nothing was added.
 
-    Entries waiting in this same transaction are not in it: what is not committed is not signed.
-    Raises `Inconsistent` unless the log begins with what was signed last, in the database and in
-    the key's own memory.
+    Entries pending in this transaction are excluded, so uncommitted data is never signed. Raises
+    `LogInconsistentError` unless the log extends the last checkpoint, both the one in the database and the
+    one in the key's ``checkpoint.last`` file.
     """
     head = _locked_head(session)
     require_consistent(session, key)
     latest = latest_checkpoint(session)
     if latest is not None and latest.size == head.size:
         return latest
-    remembered = key.last()
-    # After a crash between the two writes below, the signature made then is the one for this size.
-    text = key.memory.read_text(encoding="utf-8") if remembered and remembered.size == head.size else None
+    last_signed = key.last()
+    # After a crash between the two writes below, reuse the signature already made for this size.
+    text = key.memory.read_text(encoding="utf-8") if last_signed and last_signed.size == head.size else None
     if text is None:
         text = key.sign(head.size, _root(session, head.size))
-        # Before the commit, so that no signature is ever out that this file does not know of.
+        # Write the file before the commit, so that it records every signature that is ever published.
         key.remember(text)
     session.add(LogCheckpoint(size=head.size, text=text, at=act.at))
     session.flush()
@@ -262,7 +264,7 @@ def sign_checkpoint(session: Session, act: Actor, key: LogKey) -> SignedCheckpoi
 
 
 def latest_checkpoint(session: Session) -> SignedCheckpoint | None:
-    """The checkpoint of the largest size, or None before the first."""
+    """Return the checkpoint with the largest size, or None if none has been signed."""
     row = db.first(_latest(session))
     return None if row is None else SignedCheckpoint(row.size, row.text, row.at)
 
@@ -273,45 +275,48 @@ def _latest() -> sa.Select[LogCheckpoint]:
 
 
 def _latest_by(session: Session, key: Verifier) -> SignedCheckpoint | None:
-    """The largest checkpoint that *key* signed, or None; the latest one, unless the key was changed."""
-    rows = sa.select(LogCheckpoint).order_by(LogCheckpoint.size.desc()).limit(1)
-    row = session.scalars(rows).first()
+    """Return the largest checkpoint signed by *key*, or None. It is the latest unless the key changed."""
+    query = sa.select(LogCheckpoint).order_by(LogCheckpoint.size.desc()).limit(1)
+    row = session.scalars(query).first()
     if row is not None and not is_signed_by(row.text, key):
-        found = session.scalars(
-            rows.where(LogCheckpoint.text.contains(line_begins(key), autoescape=True))
+        candidate = session.scalars(
+            query.where(LogCheckpoint.text.contains(line_begins(key), autoescape=True))
         ).first()
-        row = found if found is not None and is_signed_by(found.text, key) else None
+        row = candidate if candidate is not None and is_signed_by(candidate.text, key) else None
     return None if row is None else SignedCheckpoint(row.size, row.text, row.at)
 
 
 def require_consistent(session: Session, key: LogKey) -> None:
-    """Refuse a database that is behind, or other than, what this key signed; reads some forty rows.
+    """Raise `LogInconsistentError` if the database is older than, or differs from, what *key* signed.
 
-    Ask it first in a transaction, or with the head locked: else others may have signed more since than this
-    one sees. Raises `Inconsistent`. For the whole check see `portal.audit.integrity.check`.
+    Call this first in a transaction or with the head row locked. Otherwise another process may have signed
+    entries that this transaction cannot see. It reads about forty rows; for a full check, see
+    `portal.audit.integrity.verify_log`.
     """
     try:
-        remembered = key.last()
+        last_signed = key.last()
         stored = latest_checkpoint(session)
         signed = [
-            point for point in (remembered, stored and open_checkpoint(stored.text, *key.verifiers)) if point
+            checkpoint
+            for checkpoint in (last_signed, stored and open_checkpoint(stored.text, *key.verifiers))
+            if checkpoint
         ]
     except NoteError as error:
         raise Inconsistent(
             msg("The last checkpoint is not one signed by the log’s key: %(reason)s", reason=error.sentence)
         ) from error
-    now = size(session)  # last: whatever was signed before is committed by now
+    current_size = size(session)  # Read the size last, so that everything signed so far has been committed.
     for old in signed:
-        if now < old.size:
+        if current_size < old.size:
             raise Inconsistent(
                 msg(
                     "The log in the database has %(now)s entries, but a checkpoint over %(signed)s was "
                     "signed. The database is older than what was published; restore the newest backup.",
-                    now=now,
+                    now=current_size,
                     signed=old.size,
                 )
             )
-        if not _begins_with(session, old, now):
+        if not _begins_with(session, old, current_size):
             raise Inconsistent(
                 msg(
                     "The log in the database differs from the one signed at %(signed)s entries. "
@@ -328,21 +333,21 @@ def _begins_with(session: Session, old: Checkpoint, now: int) -> bool:
     return merkle.verify_consistency(old.size, now, old.root, _root(session, now), proof)
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def size(session: Session) -> int:
-    """How many entries are committed."""
+    """Return the number of committed entries."""
     return session.scalar(sa.select(LogHead.size)) or 0
 
 
 def root(session: Session) -> bytes:
-    """The tree's root over all committed entries, 32 bytes."""
+    """Return the 32-byte root hash over all committed entries."""
     return _root(session, size(session))
 
 
 def position_of(session: Session, kind: str, subject: str) -> int | None:
-    """The place of the latest entry of this kind about *subject*."""
+    """Return the position of the latest entry of *kind* about *subject*, or None."""
     return max((row.position for row in _positions(session, kind, subject)), default=None)
 
 
@@ -352,10 +357,10 @@ def _positions(kind: str, subject: str) -> sa.Executable:
 
 
 def proof_for(session: Session, kind: str, subject: str, *, vkey: str | None = None) -> TlogProof | None:
-    """The proof of the latest entry of this kind about *subject*, with the entry itself as extra data.
+    """Return the inclusion proof of the latest entry of *kind* about *subject*.
 
-    Under the latest checkpoint, or the latest that the key *vkey* signed; None if there is no such entry or
-    no such checkpoint over it.
+    The proof carries the entry as extra data. It uses the latest checkpoint, or the latest one signed by
+    *vkey*. Returns None if there is no such entry or no such checkpoint covers it.
     """
     position = position_of(session, kind, subject)
     checkpoint = latest_checkpoint(session) if vkey is None else _latest_by(session, Verifier.parse(vkey))
@@ -365,13 +370,13 @@ def proof_for(session: Session, kind: str, subject: str, *, vkey: str | None = N
 
 
 def proof_at(session: Session, position: int, checkpoint: SignedCheckpoint) -> TlogProof:
-    """The proof of the entry at this place under a *checkpoint* that covers it, with the entry in it."""
+    """Return the inclusion proof, with the entry, for a *position* that *checkpoint* covers."""
     hashes = _computed(session, partial(merkle.inclusion, position, checkpoint.size))
     return TlogProof(position, tuple(hashes), checkpoint.text, session.get_one(LogEntry, position).entry)
 
 
 def consistency(session: Session, old: int, new: int) -> Sequence[bytes]:
-    """The proof that the log of *new* entries begins with that of *old* (RFC 6962 §2.1.2); empty for 0."""
+    """Return the consistency proof from size *old* to *new* (RFC 6962 §2.1.2); empty if *old* is 0."""
     return _computed(session, partial(merkle.consistency, old, new)) if old else ()
 
 
@@ -384,7 +389,7 @@ def entries(
     kind: str | None = None,
     subject: str | None = None,
 ) -> tuple[Entry, ...]:
-    """A page of entries, newest first: at most *limit* (up to 500) below position *before*."""
+    """Return up to *limit* entries (at most 500) below position *before*, newest first. Staff only."""
     require_permission(act, Permission.log_read)
     query = sa.select(LogEntry).order_by(LogEntry.position.desc()).limit(max(1, min(limit, 500)))
     if before is not None:
@@ -397,24 +402,25 @@ def entries(
 
 
 def entry(session: Session, act: Actor, *, position: int) -> Entry | None:
-    """The entry at this place, or None."""
+    """Return the entry at *position*, or None. Staff only."""
     require_permission(act, Permission.log_read)
     row = session.get(LogEntry, position)
     return None if row is None else _entry(row)
 
 
 def opening(session: Session, kind: str, subject: str) -> dict[str, Any] | None:
-    """What opens the latest entry of this kind about *subject*: ``{"salt": hex, "content": {…}}``.
+    """Return the opening of the latest entry of *kind* about *subject*: its hex salt and content.
 
-    None where there is no such entry, where it is open anyway, or where its salt was erased. To whom
-    it is given is the caller's decision: it proves what the entry says, to whoever holds it.
+    The result is ``{"salt": hex, "content": {…}}``, or None if there is no such entry, the entry is public,
+    or its salt was erased. It proves the content to anyone who holds it, so the caller must decide who may
+    see it.
     """
     position = position_of(session, kind, subject)
     return None if position is None else _opening(session.get_one(LogEntry, position))
 
 
 def opening_at(session: Session, act: Actor, *, position: int) -> dict[str, Any] | None:
-    """What opens the entry at this place (see `opening`), for staff."""
+    """Return the opening of the entry at *position* (see `find_opening`). Staff only."""
     require_permission(act, Permission.log_read)
     row = session.get(LogEntry, position)
     return None if row is None else _opening(row)
@@ -429,7 +435,7 @@ def _opening(row: LogEntry) -> dict[str, Any] | None:
 def open_entries(
     session: Session, _act: Actor, *, before: int | None = None, limit: int = 50
 ) -> tuple[OpenEntry, ...]:
-    """A page of entries as any stranger may see them, newest first."""
+    """Return a page of entries in their public form, newest first."""
     query = sa.select(LogEntry).order_by(LogEntry.position.desc()).limit(max(1, min(limit, 500)))
     if before is not None:
         query = query.where(LogEntry.position < before)
@@ -437,22 +443,22 @@ def open_entries(
 
 
 def open_entry(session: Session, _act: Actor, *, position: int) -> OpenEntry | None:
-    """The entry at this place as any stranger may see it, or None."""
+    """Return the public form of the entry at *position*, or None."""
     row = session.get(LogEntry, position)
     return None if row is None else _open_entry(row)
 
 
 def _open_entry(row: LogEntry) -> OpenEntry:
-    # From the bytes that are hashed and nothing else: what they do not say is not shown.
-    told = json.loads(row.entry)
-    return OpenEntry(row.position, told.get("kind"), told.get("subject"), row.at, row.entry, row.leaf)
+    # Use only the hashed bytes, so that nothing private can leak from the other columns.
+    fields = json.loads(row.entry)
+    return OpenEntry(row.position, fields.get("kind"), fields.get("subject"), row.at, row.entry, row.leaf)
 
 
 def _entry(row: LogEntry) -> Entry:
-    told = json.loads(row.entry)
-    is_public = "content" not in told
+    fields = json.loads(row.entry)
+    is_public = "content" not in fields
     if is_public:
-        content = {key: told[key] for key in ("kind", "subject", "person", "payload")}
+        content = {key: fields[key] for key in ("kind", "subject", "person", "payload")}
     else:
         content = row.content or {}
     return Entry(

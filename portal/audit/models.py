@@ -1,4 +1,4 @@
-"""The log's tables. Private to this room; all but the head row refuse UPDATE and DELETE."""
+"""Audit log tables, private to this package. They are append-only, except for the head row's size."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from portal.db import Base, Id, Instant, Json, append_only, choice
 
 
 class LogEntry(Base):
-    """One entry. ``entry`` is what is hashed and public; the other columns are the association's own.
+    """One log entry. ``entry`` is hashed and public; the other columns are private to the association.
 
-    Salt and content open an entry that is a commitment (`portal.audit.commitment`).
+    ``salt`` and ``content`` open an entry that is a commitment (see `portal.audit.commitment`).
     """
 
     __tablename__ = "log_entry"
@@ -47,7 +47,7 @@ class LogEntry(Base):
 
 
 class LogNode(Base):
-    """The hash of one complete subtree; written once, when its last leaf is."""
+    """The hash of a complete subtree, written once together with its last leaf."""
 
     __tablename__ = "log_node"
 
@@ -61,7 +61,7 @@ class LogNode(Base):
 
 
 class LogHead(Base):
-    """One row: how many entries there are. Who appends or signs locks it."""
+    """A single row that holds the number of entries. Appending and signing lock it."""
 
     __tablename__ = "log_head"
 
@@ -75,7 +75,7 @@ class LogHead(Base):
 
 
 class LogCheckpoint(Base):
-    """One signed checkpoint; there is at most one for a size."""
+    """A signed checkpoint. There is at most one per tree size."""
 
     __tablename__ = "log_checkpoint"
 
@@ -87,14 +87,14 @@ class LogCheckpoint(Base):
 
 
 class Attested(StrEnum):
-    """How a third party has attested a checkpoint: as a witness, or as a time-stamp authority."""
+    """How a third party attested a checkpoint: as a witness or as a time-stamp authority."""
 
     cosigned = "cosigned"
     stamped = "stamped"
 
 
 class LogAttestation(Base):
-    """The word of a third party that it saw a checkpoint."""
+    """A third party's signed statement that it saw a checkpoint."""
 
     __tablename__ = "log_attestation"
 

@@ -1,8 +1,9 @@
-"""The C2SP formats of the log: signed-note (Ed25519), tlog-checkpoint and tlog-proof.
+"""The log's C2SP formats: signed-note (Ed25519), tlog-checkpoint and tlog-proof.
 
 Specifications: https://c2sp.org/signed-note, https://c2sp.org/tlog-checkpoint, https://c2sp.org/tlog-proof.
-Parsers are strict: one text has one meaning, and what the specification does not allow is refused
-with a reason. Everything here is pure; keys and files are handled elsewhere.
+
+The parsers are strict: each text has one meaning, and anything the specification does not allow is rejected
+with a reason. Key files are handled in `portal.audit.keys`.
 """
 
 from __future__ import annotations
@@ -25,11 +26,11 @@ from portal.core.i18n.messages import LazyMessage, msg
 ED25519: Final = b"\x01"
 """The signature type of Ed25519 in signed-note."""
 MAX_SIGNATURES: Final = 32
-"""The specification asks for a limit, and for at least 16."""
+"""The specification requires a limit, which must be at least 16."""
 MAX_BYTES: Final = 1_000_000
-"""No note or proof of ours comes near this; it bounds what a stranger can make us read."""
+"""A limit on untrusted input, far above the size of any note or proof that we produce."""
 MAX_HASHES: Final = 63
-"""An inclusion proof in a tree of at most 2**63 leaves."""
+"""The longest inclusion proof in a tree of up to 2**63 leaves."""
 
 _PROOF_HEADER: Final = "c2sp.org/tlog-proof@v1"
 _DECIMAL = re.compile(r"0|[1-9][0-9]{0,18}")
@@ -37,31 +38,31 @@ _CONTROL = re.compile(r"[\x00-\x09\x0b-\x1f]")
 
 
 class NoteError(ValueError):
-    """A note, checkpoint, key or proof is malformed or not signed by the right key; says why."""
+    """A note, checkpoint, key or proof is malformed or is not signed by the expected key."""
 
     def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
         self.sentence = sentence
 
 
-# --- keys -----------------------------------------------------------------------------------------
+# --- Keys ---
 
 
 def key_id(name: str, public_key: bytes, kind: bytes = ED25519) -> bytes:
-    """The four bytes that identify a key of this name: SHA-256(name || LF || signature type || key)[:4]."""
+    """Return the four-byte key id: SHA-256(name || LF || signature type || key)[:4]."""
     return sha256(name.encode() + b"\n" + kind + public_key).digest()[:4]
 
 
 @dataclass(frozen=True)
 class Verifier:
-    """A key that signatures are checked with: its name (the log's origin) and 32 public bytes."""
+    """A public key for verifying notes: its name (the log's origin) and 32 bytes."""
 
     name: str
     public_key: bytes
 
     @classmethod
     def parse(cls, vkey: str) -> Verifier:
-        """From ``name+hex(key id)+base64(type || key)``. Raises `NoteError`."""
+        """Parse ``name+hex(key id)+base64(type || key)``. Raises `NoteError` if it is invalid."""
         name, *rest = vkey.strip("\n").split("+", 2)
         if len(rest) != 2 or not is_key_name(name):
             raise NoteError(msg("A verifier key has the form name+key id+key; this text has not."))
@@ -81,7 +82,7 @@ class Verifier:
         return key_id(self.name, self.public_key)
 
     def accepts(self, text: str, signature: bytes) -> bool:
-        """Whether these 64 bytes are this key's signature over *text*."""
+        """Return whether *signature* (64 bytes) is this key's signature over *text*."""
         try:
             Ed25519PublicKey.from_public_bytes(self.public_key).verify(signature, text.encode())
         except (InvalidSignature, ValueError):
@@ -103,25 +104,25 @@ class Signer:
         return self.verifier.name
 
     def sign(self, text: str) -> str:
-        """The note: *text*, an empty line and one signature line. Raises `NoteError` for a bad text."""
+        """Return a note: *text*, a blank line and a signature line. Raises `NoteError` for bad text."""
         if not text.endswith("\n") or _CONTROL.search(text):
             raise NoteError(msg("The text of a note ends in a line feed and has no control characters."))
         return f"{text}\n{self.line(text)}"
 
     def line(self, text: str) -> str:
-        """The key's signature line over *text*, to stand in a note beside others."""
+        """Return this key's signature line for *text*, to add to a note that has other signatures."""
         signature = self.verifier.key_id + self._key.sign(text.encode())
         return f"— {self.name} {to_base64(signature)}\n"
 
 
-# --- notes ----------------------------------------------------------------------------------------
+# --- Notes ---
 
 
 def open_note(note: str, verifiers: Sequence[Verifier]) -> str:
-    """The text of a note that one of *verifiers* has signed.
+    """Verify that one of *verifiers* signed the note, and return its text.
 
-    Signatures of other keys are passed over, as the specification demands. Raises `NoteError` if the
-    note is malformed, if a known key's signature is wrong, or if none is of a known key.
+    Signatures from other keys are ignored, as the specification requires. Raises `NoteError` if the note is
+    malformed, a known key's signature is invalid, or no known key has signed it.
     """
     text, lines = split_note(note)
     accepted = False
@@ -137,12 +138,12 @@ def open_note(note: str, verifiers: Sequence[Verifier]) -> str:
 
 
 def line_begins(verifier: Verifier) -> str:
-    """How a signature line of this key begins, as far as whole letters of base64 hold nothing but its id."""
+    """Return the start of this key's signature lines, up to the last base64 digit fixed by its id."""
     return f"— {verifier.name} {to_base64(verifier.key_id)[:5]}"
 
 
 def is_signed_by(note: str, verifier: Verifier) -> bool:
-    """Whether *verifier* has signed the note, whoever else has."""
+    """Return whether *verifier* signed the note, regardless of other signatures."""
     try:
         open_note(note, [verifier])
     except NoteError:
@@ -151,7 +152,7 @@ def is_signed_by(note: str, verifier: Verifier) -> bool:
 
 
 def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
-    """Text and (name, key id, signature) of each signature line of a note. Raises `NoteError`."""
+    """Split a note into its text and (name, key id, signature) tuples. Raises `NoteError`."""
     _check_characters(note)
     text, gap, tail = note.rpartition("\n\n")
     if not gap or not tail.endswith("\n"):
@@ -170,12 +171,12 @@ def _signature_line(line: str) -> tuple[str, bytes, bytes]:
     return rest[0], material[:4], material[4:]
 
 
-# --- checkpoints ----------------------------------------------------------------------------------
+# --- Checkpoints ---
 
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """What the log was at one moment: its origin, number of entries and root hash (32 bytes)."""
+    """The state of the log at one moment: its origin, number of entries and root hash (32 bytes)."""
 
     origin: str
     size: int
@@ -183,14 +184,14 @@ class Checkpoint:
     extensions: tuple[str, ...] = ()
 
     def text(self) -> str:
-        """The note text that is signed."""
+        """Return the note text to be signed."""
         return "".join(
             f"{line}\n" for line in (self.origin, self.size, to_base64(self.root), *self.extensions)
         )
 
     @classmethod
     def parse(cls, text: str) -> Checkpoint:
-        """From a note's text. Raises `NoteError`."""
+        """Parse a note's text. Raises `NoteError` if it is malformed."""
         _check_characters(text)
         lines = text.split("\n")
         if len(lines) < 4 or lines.pop() or not all(lines):
@@ -204,15 +205,15 @@ class Checkpoint:
 
 
 def sign_checkpoint(signer: Signer, size: int, root: bytes, *beside: Signer) -> str:
-    """The checkpoint of the log whose origin is the signer's name, signed by it and by those *beside* it."""
+    """Return a checkpoint signed by *signer* and the keys *beside*. The origin is the signer's name."""
     text = Checkpoint(signer.name, size, root).text()
-    return signer.sign(text) + "".join(one.line(text) for one in beside)
+    return signer.sign(text) + "".join(cosigner.line(text) for cosigner in beside)
 
 
 def open_checkpoint(note: str, *verifiers: Verifier) -> Checkpoint:
-    """The checkpoint in a note signed by one of *verifiers*, keys of one log, whose name is its origin.
+    """Verify and parse a checkpoint note signed by one of *verifiers*.
 
-    Raises `NoteError`.
+    The verifiers are keys of one log, and their name must be its origin. Raises `NoteError` otherwise.
     """
     checkpoint = Checkpoint.parse(open_note(note, verifiers))
     if checkpoint.origin != verifiers[0].name:
@@ -220,15 +221,15 @@ def open_checkpoint(note: str, *verifiers: Verifier) -> Checkpoint:
     return checkpoint
 
 
-# --- proofs ---------------------------------------------------------------------------------------
+# --- Proofs ---
 
 
 @dataclass(frozen=True)
 class TlogProof:
-    """That an entry is in the log: its index, the audit path (leaf's sibling first), a signed checkpoint.
+    """An inclusion proof: an entry's index, its audit path (leaf's sibling first) and a checkpoint.
 
-    ``extra`` is opaque to the format; ours is the entry itself, so that one file says what was logged.
-    It counts for something only after `verify` of its leaf hash.
+    The format treats ``extra`` as opaque. We put the entry there, so that one file shows what was logged. Do
+    not trust it until `verify` has accepted its leaf hash.
     """
 
     index: int
@@ -237,7 +238,7 @@ class TlogProof:
     extra: bytes | None = None
 
     def text(self) -> str:
-        """The proof as a file's text."""
+        """Serialize the proof as the text of a file."""
         lines = [_PROOF_HEADER]
         if self.extra is not None:
             lines.append(f"extra {to_base64(self.extra)}")
@@ -247,10 +248,10 @@ class TlogProof:
 
     @classmethod
     def parse(cls, text: str) -> TlogProof:
-        """From a file's text. Raises `NoteError`; says nothing yet about whether the proof holds."""
+        """Parse a proof file without verifying it. Raises `NoteError` if it is malformed."""
         _check_characters(text)
-        head, gap, checkpoint = text.partition("\n\n")
-        lines = head.split("\n")
+        header, gap, checkpoint = text.partition("\n\n")
+        lines = header.split("\n")
         if not gap or lines.pop(0) != _PROOF_HEADER:
             raise NoteError(msg("This is not a proof in the format %(format)s.", format=_PROOF_HEADER))
         extra = None
@@ -262,16 +263,16 @@ class TlogProof:
         if not _DECIMAL.fullmatch(index):
             raise NoteError(msg("The proof has no index line, or no plain number in it."))
         hashes = [from_base64(line) for line in lines]
-        whole = tuple(value for value in hashes if value is not None and len(value) == 32)
-        if len(whole) != len(hashes) or len(hashes) > MAX_HASHES:
+        valid_hashes = tuple(value for value in hashes if value is not None and len(value) == 32)
+        if len(valid_hashes) != len(hashes) or len(hashes) > MAX_HASHES:
             raise NoteError(msg("The hashes of the proof are not at most 63 lines of 32 bytes in base64."))
         split_note(checkpoint)
-        return cls(int(index), whole, checkpoint, extra)
+        return cls(int(index), valid_hashes, checkpoint, extra)
 
     def verify(self, leaf: bytes, verifier: Verifier) -> Checkpoint:
-        """The checkpoint, if it is signed by *verifier* and the leaf hash *leaf* is in its tree.
+        """Verify that *verifier* signed the checkpoint and that its tree contains the hash *leaf*.
 
-        Raises `NoteError` otherwise.
+        Returns the checkpoint, or raises `NoteError`.
         """
         checkpoint = open_checkpoint(self.checkpoint, verifier)
         if not merkle.verify_inclusion(self.index, checkpoint.size, leaf, self.hashes, checkpoint.root):
@@ -279,11 +280,11 @@ class TlogProof:
         return checkpoint
 
 
-# --- small parts ----------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def is_key_name(name: str) -> bool:
-    """Whether signed-note lets a key be called so."""
+    """Return whether *name* is a valid signed-note key name."""
     return bool(name) and "+" not in name and not any(c.isspace() or c < " " for c in name)
 
 
@@ -299,12 +300,12 @@ def _check_characters(text: str) -> None:
 
 
 def to_base64(data: bytes) -> str:
-    """*data* in base64 with padding (RFC 4648 §4)."""
+    """Encode *data* as base64 with padding (RFC 4648 §4)."""
     return base64.b64encode(data).decode()
 
 
 def from_base64(text: str) -> bytes | None:
-    """The bytes of canonical base64 (RFC 4648 §4); None for any other writing of the same bytes."""
+    """Decode canonical base64 (RFC 4648 §4). Return None for invalid or non-canonical input."""
     try:
         data = base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError):

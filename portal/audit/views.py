@@ -1,8 +1,8 @@
-"""The log for anyone: a page, and the resources of C2SP tlog-tiles under the log's prefix.
+"""The public audit log: an HTML page and the C2SP tlog-tiles resources.
 
-What is served is what the signed checkpoint covers; entries after it show on the page only. Entries
-tell strangers nothing but of letters that went out (`portal.audit.commitment`), so that everybody may
-read all of them; what else an entry commits to is shown to staff only.
+Tiles cover only the signed checkpoint; later entries appear only on the page. Entries reveal nothing but
+issued letters (see `portal.audit.commitment`), so anyone may read them all. The content behind a commitment
+is shown only to staff.
 
 Specification: https://c2sp.org/tlog-tiles.
 """
@@ -39,14 +39,14 @@ bp = Blueprint("audit", __name__)
 
 PAGE: Final = 50
 TILE: Final = 256
-"""Hashes in a full tile; a tile is a subtree of height 8."""
+"""The number of hashes in a full tile, which is a subtree of height 8."""
 _TILE_PATH = re.compile(r"((?:x[0-9]{3}/)*)([0-9]{3})(?:\.p/([1-9][0-9]{0,2}))?", re.ASCII)
 _FOREVER: Final = "public, max-age=31536000, immutable"
 _TEXT: Final = "text/plain; charset=utf-8"
 
 
 def _reader() -> Actor:
-    # Entries as they are hashed are public, and read as the portal itself: not as whoever looks.
+    # The hashed entries are public, so read them as the system and not as the visitor.
     return system_actor(datetime.now(UTC))
 
 
@@ -55,12 +55,12 @@ def _key() -> LogKey:
     return key
 
 
-# --- the page -------------------------------------------------------------------------------------
+# --- Page ---
 
 
 @public(bp, "/log")
 def index() -> ResponseReturnValue:
-    """The latest checkpoint, the key to check it with, and the entries, newest first."""
+    """Show the latest checkpoint, the verifier key and the entries, newest first."""
     before = whole_number("before", 0, most=(1 << 63) - 1) or None
     entries, size, checkpoint = db.read(_page, current_actor(), before=before)
     return render_template(
@@ -78,55 +78,55 @@ def index() -> ResponseReturnValue:
 def _page(
     session: Session, act: Actor, *, before: int | None
 ) -> tuple[Sequence[Entry | OpenEntry], int, SignedCheckpoint | None]:
-    found: Sequence[Entry | OpenEntry]
+    entries: Sequence[Entry | OpenEntry]
     if act.may(Permission.log_read):
-        found = log.entries(session, act, before=before, limit=PAGE)
+        entries = log.entries(session, act, before=before, limit=PAGE)
     else:
-        found = log.open_entries(session, act, before=before, limit=PAGE)
-    return found, log.size(session), log.latest_checkpoint(session)
+        entries = log.open_entries(session, act, before=before, limit=PAGE)
+    return entries, log.size(session), log.latest_checkpoint(session)
 
 
 @route(bp, "/log/entry/<int:position>/opening.json", Permission.log_read)
 def opening(position: int) -> ResponseReturnValue:
-    """What an entry commits to, and the salt to check that with; for staff."""
-    found = db.read(log.opening_at, current_actor(), position=_in_range(position))
-    if found is None:
+    """Download an entry's content and the salt that verifies it. Staff only."""
+    entry_opening = db.read(log.opening_at, current_actor(), position=_in_range(position))
+    if entry_opening is None:
         raise NotFound(msg("There is nothing to open this entry with: it is open, or its salt was erased."))
-    response = Response(canonical(found), mimetype="application/json")
+    response = Response(canonical(entry_opening), mimetype="application/json")
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.opening.json")
     return response
 
 
 @public(bp, "/log/entry/<int:position>")
 def entry(position: int) -> ResponseReturnValue:
-    """The bytes of one entry, as they are hashed."""
-    found = db.read(log.open_entry, _reader(), position=_in_range(position))
-    if found is None:
+    """Download the exact bytes of an entry that are hashed."""
+    public_entry = db.read(log.open_entry, _reader(), position=_in_range(position))
+    if public_entry is None:
         raise NotFound
-    response = Response(found.data, mimetype="application/json")
+    response = Response(public_entry.data, mimetype="application/json")
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.json")
     response.headers["Cache-Control"] = _FOREVER
     return response
 
 
-# --- checkpoint and proof -------------------------------------------------------------------------
+# --- Checkpoint and proofs ---
 
 
 @public(bp, "/log/checkpoint")
 def checkpoint() -> ResponseReturnValue:
-    """The latest signed checkpoint (C2SP tlog-checkpoint)."""
+    """Serve the latest signed checkpoint (C2SP tlog-checkpoint)."""
     return Response(_latest().text, content_type=_TEXT)
 
 
 @public(bp, "/log/vkey")
 def vkey() -> ResponseReturnValue:
-    """The key that checkpoints are checked with (C2SP signed-note verifier key)."""
+    """Serve the key that verifies checkpoints (a C2SP signed-note verifier key)."""
     return Response(_key().vkey + "\n", content_type=_TEXT)
 
 
 @public(bp, "/log/proof/<int:position>")
 def proof(position: int) -> ResponseReturnValue:
-    """The proof that an entry is in the log (C2SP tlog-proof), with the entry itself as extra data."""
+    """Download an entry's inclusion proof (C2SP tlog-proof), with the entry as extra data."""
     text = db.read(_proof, _reader(), position=_in_range(position))
     response = Response(text, content_type=_TEXT)
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.tlog-proof")
@@ -135,8 +135,8 @@ def proof(position: int) -> ResponseReturnValue:
 
 def _proof(session: Session, act: Actor, *, position: int) -> str:
     signed = log.latest_checkpoint(session)
-    found = log.open_entry(session, act, position=position)
-    if found is None:
+    public_entry = log.open_entry(session, act, position=position)
+    if public_entry is None:
         raise NotFound
     if signed is None or position >= signed.size:
         raise NotFound(msg("No checkpoint covers this entry yet. Try again in an hour at the latest."))
@@ -145,7 +145,7 @@ def _proof(session: Session, act: Actor, *, position: int) -> str:
 
 @public(bp, "/log/attested/<int:position>")
 def attested(position: int) -> ResponseReturnValue:
-    """What witnesses and time-stamp authorities have signed over an entry, as a ZIP file."""
+    """Download a ZIP file of the cosignatures and time stamps that cover an entry."""
     files = db.read(attestation.evidence_of, _reader(), position=_in_range(position))
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
@@ -164,18 +164,18 @@ def _latest() -> SignedCheckpoint:
 
 
 def _in_range(position: int) -> int:
-    # A number beyond 64 bits cannot even be asked of the database.
+    # The database cannot be queried for a number that does not fit in 64 bits.
     if position >= 1 << 63:
         raise NotFound
     return position
 
 
-# --- tiles ----------------------------------------------------------------------------------------
+# --- Tiles ---
 
 
 @public(bp, "/log/tile/<int:level>/<path:tile>")
 def tile(level: int, tile: str) -> ResponseReturnValue:
-    """A tile of the Merkle tree: up to 256 consecutive hashes at height 8 × *level*."""
+    """Serve a Merkle tree tile: up to 256 consecutive hashes at height 8 × *level*."""
     first, width = parse_tile(tile)
     if level > 63 or str(level) != request.path.split("/")[3]:
         raise NotFound
@@ -184,30 +184,30 @@ def tile(level: int, tile: str) -> ResponseReturnValue:
 
 @public(bp, "/log/tile/entries/<path:tile>")
 def bundle(tile: str) -> ResponseReturnValue:
-    """An entry bundle: up to 256 consecutive entries, each after its length in two bytes."""
+    """Serve an entry bundle: up to 256 consecutive entries, each with a two-byte length prefix."""
     first, width = parse_tile(tile)
-    found = db.read(_entries, _reader(), first=first, width=width)
-    return _immutable([len(data).to_bytes(2, "big") + data for data in found])
+    entries = db.read(_entries, _reader(), first=first, width=width)
+    return _immutable([len(data).to_bytes(2, "big") + data for data in entries])
 
 
 def parse_tile(path: str) -> tuple[int, int]:
-    """Place of the first hash, and width, of the tile at a path like ``x001/x234/067.p/8``.
+    """Return the first hash index and the width of the tile at a path like ``x001/x234/067.p/8``.
 
-    Raises `NotFound` for any path that the specification does not give to a tile.
+    Raises `NotFound` if the path is not a valid tile path.
     """
     match = _TILE_PATH.fullmatch(path)
     if match is None or len(path) > 40:
         raise NotFound
     groups, last, width = match.groups()
     number = int(groups.replace("x", "").replace("/", "") + last)
-    # 000 in front would be a second name of the same tile.
+    # A leading x000 would be a second URL for the same tile.
     if groups.startswith("x000/") or number * TILE >= 1 << 62 or (width and int(width) >= TILE):
         raise NotFound
     return number * TILE, int(width) if width else TILE
 
 
 def _hashes(session: Session, _act: Actor, *, level: int, first: int, width: int) -> Sequence[bytes]:
-    # Only what the latest checkpoint covers: MUST NOT serve tiles of a tree that nobody signed.
+    # Serve only what the latest checkpoint covers: tiles of an unsigned tree MUST NOT be served.
     signed = log.latest_checkpoint(session)
     height = 8 * level
     if signed is None or height > 62 or first + width > signed.size >> height:

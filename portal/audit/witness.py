@@ -1,7 +1,7 @@
-"""What is said to a witness of the log, and what its answer must be. Pure.
+"""The witness protocol: build submissions and verify cosignatures.
 
-A witness remembers the last checkpoint that it saw, and signs another only with a proof that the log has
-merely grown. So the association cannot show two people two different logs under that signature.
+A witness stores the last checkpoint it saw, and signs a new one only with a proof that the log has been
+appended to. The association therefore cannot show different logs to different people under that signature.
 
 Specifications: https://c2sp.org/tlog-witness, https://c2sp.org/tlog-cosignature.
 """
@@ -34,13 +34,13 @@ _KEY_BYTES: Final = {ED25519: 32, ML_DSA_44: 1312}
 
 
 def submission(old: int, proof: Sequence[bytes], note: str) -> bytes:
-    """The body of ``add-checkpoint``: a signed checkpoint, and the *proof* that it continues size *old*."""
+    """Build an ``add-checkpoint`` body: a signed checkpoint and its consistency *proof* from *old*."""
     return "\n".join([f"old {old}", *map(to_base64, proof), "", note]).encode()
 
 
 @dataclass(frozen=True)
 class Cosigner:
-    """The key of a witness: its name, its signature type (one byte) and its public bytes."""
+    """A witness's key: its name, signature type (one byte) and public key."""
 
     name: str
     kind: bytes
@@ -48,12 +48,12 @@ class Cosigner:
 
     @classmethod
     def parse(cls, vkey: str) -> Cosigner:
-        """From ``name+hex(key id)+base64(type || key)``. Raises `NoteError`."""
+        """Parse ``name+hex(key id)+base64(type || key)``. Raises `NoteError` if it is invalid."""
         name, identifier, encoded, *_ = *vkey.split("+", 2), "", ""
         material = from_base64(encoded) or b""
         kind, key = material[:1], material[1:]
-        whole = is_key_name(name) and len(key) == _KEY_BYTES.get(kind)
-        if not whole or identifier != key_id(name, key, kind).hex():
+        is_well_formed = is_key_name(name) and len(key) == _KEY_BYTES.get(kind)
+        if not is_well_formed or identifier != key_id(name, key, kind).hex():
             raise NoteError(
                 msg(
                     "The key of the witness %(name)s is not one for cosignatures. Copy it again as the "
@@ -64,20 +64,20 @@ class Cosigner:
         return cls(name, kind, key)
 
     def cosignature(self, text: str, answer: str) -> tuple[str, int]:
-        """The key's line among those of *answer*, and its time in seconds since 1970.
+        """Verify this key's signature line in *answer*, and return the line and its Unix time.
 
-        *text* is the checkpoint without signatures. Lines of other keys are passed over. Raises `NoteError`
-        where this key's is missing or wrong.
+        *text* is the checkpoint without signatures. Lines from other keys are ignored. Raises `NoteError` if
+        this key's signature is missing or invalid.
         """
-        own = key_id(self.name, self.public_key, self.kind)
+        own_id = key_id(self.name, self.public_key, self.kind)
         for name, identifier, signed in split_note(f"{text}\n{answer}")[1]:
-            if (name, identifier) == (self.name, own):
+            if (name, identifier) == (self.name, own_id):
                 seconds = int.from_bytes(signed[:8], "big")
                 try:
                     self._verify(text, seconds, signed[8:])
                 except (InvalidSignature, ValueError) as error:
                     raise NoteError(msg("The signature of %(name)s is wrong.", name=name)) from error
-                return f"— {name} {to_base64(own + signed)}\n", seconds
+                return f"— {name} {to_base64(own_id + signed)}\n", seconds
         raise NoteError(msg("The note is not signed by a key that is known here."))
 
     def _verify(self, text: str, seconds: int, signature: bytes) -> None:
@@ -85,10 +85,12 @@ class Cosigner:
             message = f"cosignature/v1\ntime {seconds}\n{text}".encode()
             Ed25519PublicKey.from_public_bytes(self.public_key).verify(signature, message)
             return
-        point = Checkpoint.parse(text)
-        who = _counted(self.name) + struct.pack(">Q", seconds)
-        what = _counted(point.origin) + struct.pack(">QQ", 0, point.size) + point.root
-        MLDSA44PublicKey.from_public_bytes(self.public_key).verify(signature, b"subtree/v1\n\0" + who + what)
+        checkpoint = Checkpoint.parse(text)
+        signer_part = _counted(self.name) + struct.pack(">Q", seconds)
+        tree_part = _counted(checkpoint.origin) + struct.pack(">QQ", 0, checkpoint.size) + checkpoint.root
+        MLDSA44PublicKey.from_public_bytes(self.public_key).verify(
+            signature, b"subtree/v1\n\0" + signer_part + tree_part
+        )
 
 
 def _counted(text: str) -> bytes:

@@ -1,4 +1,4 @@
-"""The table of work to be done later. Private to this room."""
+"""The job queue's table, private to this package."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from portal.db import Base, Id, Instant, Json, choice
 
 
 class JobState(StrEnum):
-    """How far a job is. A running one whose lease has ended counts as ready."""
+    """The state of a job. A running job whose lease has expired counts as ready."""
 
     ready = "ready"
     running = "running"
@@ -31,7 +31,7 @@ JOB_MOVES: Mapping[JobState, frozenset[JobState]] = {
 
 
 class Job(Base):
-    """One piece of work, done at least once."""
+    """A background job, which runs at least once."""
 
     __tablename__ = "job"
 

@@ -1,7 +1,7 @@
-"""Work to be done later: put in with the change that needs it, done at least once.
+"""A database-backed job queue. Jobs are enqueued transactionally and run at least once.
 
-A worker takes a job by leasing it. A worker that is killed goes silent, its lease ends, and another
-takes the job; nothing has to notice the death. So a job may be done twice, and handlers allow for it.
+A worker claims a job by leasing it. If the worker dies, the lease expires and another worker claims the job,
+so no failure detection is needed. A job may therefore run twice, and handlers must be idempotent.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ from portal.core.state_machine import transition
 from portal.jobs.models import JOB_MOVES, Job, JobState
 
 LEASE: Final = timedelta(seconds=60)
-"""How long a worker may be silent before its job is taken from it."""
+"""How long a job stays leased to a worker without a heartbeat."""
 ATTEMPTS: Final = 10
-"""How often a job is begun before it is given up; with the delays below, in about 20 minutes."""
+"""The number of attempts before a job is dead-lettered. With the backoff below, about 20 minutes."""
 LONGEST_DELAY: Final = timedelta(hours=1)
 
 
 @dataclass(frozen=True)
 class Taken:
-    """A job as leased to one worker; ``request_id`` is that of the request that it came of."""
+    """A job leased to a worker. ``request_id`` identifies the request that caused it."""
 
     id: str
     kind: str
@@ -45,19 +45,19 @@ class Taken:
 
 
 def add(session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime) -> None:
-    """Have the handler of *kind* called with *payload* at or after *run_at*; once for each *key*.
+    """Schedule the handler of *kind* to run with *payload* at or after *run_at*, once per *key*.
 
-    It becomes visible to workers when the caller's transaction commits. A key that was ever used is
-    silently left alone, whatever became of its job.
+    Workers see the job when the caller's transaction commits. A duplicate key is silently ignored, whatever
+    the state of its job.
     """
-    # Its answer is read: SQLite commits nothing while a statement has more to say.
+    # Read the result: SQLite cannot commit while a statement has unread rows.
     session.scalar(_insert(session, kind, key, payload, run_at))
 
 
 def _insert(
-    session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime, **more: Any
+    session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime, **overrides: Any
 ) -> Any:
-    values = {"state": JobState.ready, "attempts": 0, "request_id": cause(), **more}
+    values = {"state": JobState.ready, "attempts": 0, "request_id": cause(), **overrides}
     return (
         db.insert(session, Job)
         .values(id=new_id(), kind=kind, key=key, payload=dict(payload), run_at=run_at, **values)
@@ -67,9 +67,9 @@ def _insert(
 
 
 def requeue(session: Session, kind: str, key: str, payload: Mapping[str, Any], run_at: datetime) -> None:
-    """As `add`, but a job of this *key* that was given up, or waits for its delay, is begun anew.
+    """Enqueue like `enqueue_job`, but restart an existing job that is dead or waiting to run.
 
-    One that runs or is done is left alone.
+    A running or finished job is left unchanged.
     """
     add(session, kind, key, payload, run_at)
     job = session.scalars(
@@ -93,7 +93,7 @@ def _due(at: datetime, kinds: Collection[str]) -> sa.ColumnElement[bool]:
 
 
 def is_waiting(session: Session, act: Actor, *, kinds: Collection[str]) -> bool:
-    """Whether `claim` would find something: a look that an idle worker can afford at any time."""
+    """Return whether `claim_job` would find a job. Read-only, so it is cheap enough for polling."""
     return bool(_waiting(session, act.at, tuple(kinds)))
 
 
@@ -105,11 +105,11 @@ def _waiting(at: datetime, kinds: tuple[str, ...]) -> sa.Executable:
 def claim(
     session: Session, act: Actor, *, owner: str, kinds: Collection[str], endless: Collection[str] = ()
 ) -> Taken | None:
-    """Lease the job that has waited longest among *kinds* to *owner*; None if none is due.
+    """Lease the oldest due job among *kinds* to *owner*, or return None if none is due.
 
-    SKIP LOCKED, so that workers do not queue behind each other; SQLite has one writer anyway. A job
-    whose worker fell silent `ATTEMPTS` times (it may be what kills them) is not begun again but given
-    up; of a kind in *endless*, it comes back after a delay.
+    SKIP LOCKED stops workers from blocking each other; SQLite has a single writer anyway. A job whose lease
+    expires after `MAX_JOB_ATTEMPTS` attempts may be crashing its workers, so it is dead-lettered. If its kind
+    is in *endless*, it is rescheduled with a delay instead.
     """
     query = sa.select(Job).where(_due(act.at, kinds)).order_by(Job.run_at, Job.id).limit(1)
     while (job := session.scalars(query.with_for_update(skip_locked=True)).first()) is not None:
@@ -132,10 +132,10 @@ def _put_down(job: Job, act: Actor, *, endless: bool) -> None:
 
 
 def begin_slot(session: Session, act: Actor, *, kind: str, slot: datetime, owner: str) -> Taken | None:
-    """Lease the periodic job *kind* of the time *slot* to *owner*; None if another worker has or had it.
+    """Lease the periodic job *kind* for the time *slot* to *owner*.
 
-    Also None while an earlier slot of the same kind is still being worked on. Earlier slots that are
-    done are swept away here, because a job every second would otherwise leave 86,400 rows a day.
+    Returns None if another worker has claimed the slot, or an earlier slot is still running. Old slots are
+    deleted here, because a job that runs every second would otherwise leave 86,400 rows a day.
     """
     of_kind = sa.and_(Job.kind == kind, Job.key.startswith(f"{kind}@"))
     running = sa.select(Job.id).where(of_kind, Job.state == JobState.running, Job.lease_until >= act.at)
@@ -149,31 +149,31 @@ def begin_slot(session: Session, act: Actor, *, kind: str, slot: datetime, owner
         "lease_until": act.at + LEASE,
         "request_id": act.request_id,
     }
-    new = session.scalar(_insert(session, kind, key, {}, slot, **lease))
-    if new is None:
+    job_id = session.scalar(_insert(session, kind, key, {}, slot, **lease))
+    if job_id is None:
         return None
     session.execute(sa.delete(Job).where(of_kind, Job.run_at < slot - timedelta(minutes=2)))
-    return Taken(new, kind, key, {}, 1, act.request_id)
+    return Taken(job_id, kind, key, {}, 1, act.request_id)
 
 
-def _held(taken: Taken, owner: str) -> sa.ColumnElement[bool]:
-    # The number of attempts too: an owner that lost its lease and got the job again is another holder.
+def _held(job: Taken, owner: str) -> sa.ColumnElement[bool]:
+    # Compare attempts too: a worker that lost its lease and claimed the job again holds a new lease.
     return sa.and_(
-        Job.id == taken.id,
+        Job.id == job.id,
         Job.lease_owner == owner,
-        Job.attempts == taken.attempts,
+        Job.attempts == job.attempts,
         Job.state == JobState.running,
     )
 
 
 def heartbeat(session: Session, act: Actor, *, taken: Taken, owner: str) -> bool:
-    """Prolong the lease; False if it is lost."""
+    """Extend the lease. Return False if it has been lost."""
     update = sa.update(Job).where(_held(taken, owner)).values(lease_until=act.at + LEASE).returning(Job.id)
     return session.scalar(update) is not None
 
 
 def finish(session: Session, _act: Actor, *, taken: Taken, owner: str) -> bool:
-    """The job is done; False if the lease was lost meanwhile, and another does it again."""
+    """Mark the job as done. Return False if the lease was lost, so another worker repeats the job."""
     values = {"state": JobState.done, "lease_owner": None, "lease_until": None, "last_error": None}
     return (
         session.scalar(sa.update(Job).where(_held(taken, owner)).values(values).returning(Job.id)) is not None
@@ -183,9 +183,9 @@ def finish(session: Session, _act: Actor, *, taken: Taken, owner: str) -> bool:
 def fail(
     session: Session, act: Actor, *, taken: Taken, owner: str, error: str, endless: bool = False
 ) -> bool:
-    """The attempt failed: try again after a growing, jittered delay, or give up after `ATTEMPTS`.
+    """Record a failed attempt and retry with backoff, or dead-letter after `MAX_JOB_ATTEMPTS`.
 
-    What is *endless* is never given up. False if the lease was lost meanwhile.
+    An *endless* job is always retried. Returns False if the lease was lost.
     """
     state = JobState.ready if endless or taken.attempts < ATTEMPTS else JobState.dead
     values = {
@@ -201,17 +201,17 @@ def fail(
 
 
 def delay(attempts: int) -> timedelta:
-    """How long to wait after the *attempts*-th failure: doubling from 2 s, at most an hour, ± 50 %.
+    """Return the backoff after *attempts* failures: doubling from 2 s up to an hour, ± 50 % jitter.
 
-    The jitter keeps jobs that failed together (a mail server that was down) from coming back together.
+    The jitter spreads out the retries of jobs that failed together, as in a mail server outage.
     """
     seconds = min(LONGEST_DELAY.total_seconds(), 2.0 ** min(attempts, 12))
-    return timedelta(seconds=seconds * random.uniform(0.5, 1.5))  # noqa: S311 - no secret hangs on it
+    return timedelta(seconds=seconds * random.uniform(0.5, 1.5))  # noqa: S311 - not used for security
 
 
 @dataclass(frozen=True)
 class Backlog:
-    """What a queue has to do: how much is due, since when the first of it, and how much was given up."""
+    """Queue metrics: the number of due items, the age of the oldest, and the number that failed."""
 
     waiting: int
     oldest: timedelta
@@ -219,7 +219,7 @@ class Backlog:
 
 
 def backlog(session: Session, act: Actor) -> Backlog:
-    """How the queue stands at the time of *act*. What is planned for later does not wait."""
+    """Return the queue's backlog at the actor's time. Jobs scheduled for later are not counted."""
     due = sa.or_(
         sa.and_(Job.state == JobState.ready, Job.run_at <= act.at),
         sa.and_(Job.state == JobState.running, Job.lease_until < act.at),
@@ -230,37 +230,40 @@ def backlog(session: Session, act: Actor) -> Backlog:
 
 
 def given_up(session: Session, act: Actor) -> Mapping[str, int]:
-    """How many jobs are not tried any more, by kind. Not why: an error may quote anybody's data."""
+    """Count dead jobs by kind. Their errors are omitted because they may contain anyone's data."""
     require_permission(act, Permission.messages_read)
     query = sa.select(Job.kind, sa.func.count()).where(Job.state == JobState.dead).group_by(Job.kind)
     return dict(session.execute(query.order_by(Job.kind)).tuples().all())
 
 
 def try_again(session: Session, act: Actor) -> int:
-    """Have all jobs that were given up begun anew, each with all its `ATTEMPTS`; how many."""
+    """Requeue all dead jobs with their attempts reset, and return how many there were."""
     require_permission(act, Permission.messages_repeat)
     dead = sa.update(Job).where(Job.state == JobState.dead).returning(Job.id)
     return len(session.scalars(dead.values(state=JobState.ready, attempts=0, run_at=act.at)).all())
 
 
 def dismiss(session: Session, act: Actor, *, shown: int | None = None) -> Sequence[str]:
-    """Forget all jobs that were given up, with their errors, which may quote anybody's data; their kinds.
+    """Delete all dead jobs and their errors, which may contain anyone's data. Return their kinds.
 
-    *shown*: how many a page told of; None: no page did. Raises `StaleDataError` where there are more by now.
+    *shown* is the number that the user saw on the page, if any. Raises `StaleDataError` if there are more
+    now.
     """
     require_permission(act, Permission.messages_repeat)
-    gone = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.kind)).all()
-    if shown is not None and len(gone) > shown:
+    kinds = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.kind)).all()
+    if shown is not None and len(kinds) > shown:
         raise StaleDataError(
             msg("More work was given up since you opened this page. Load it again, and look.")
         )
-    return gone
+    return kinds
 
 
 def in_trouble(session: Session, _act: Actor) -> tuple[str, ...]:
-    """The jobs that were given up or go on failing, as ``key: reason`` (for `doctor`)."""
-    lasting = sa.and_(Job.state != JobState.done, Job.attempts >= ATTEMPTS, Job.last_error.is_not(None))
+    """List dead and persistently failing jobs as ``key: reason``, for ``doctor``."""
+    keeps_failing = sa.and_(Job.state != JobState.done, Job.attempts >= ATTEMPTS, Job.last_error.is_not(None))
     rows = session.execute(
-        sa.select(Job.key, Job.last_error).where(sa.or_(Job.state == JobState.dead, lasting)).order_by(Job.id)
+        sa.select(Job.key, Job.last_error)
+        .where(sa.or_(Job.state == JobState.dead, keeps_failing))
+        .order_by(Job.id)
     )
     return tuple(f"{key}: {error}" for key, error in rows)

@@ -43,7 +43,7 @@ class JobRegistry:
         self._schedule[lane].append(Periodic(kind, every, lambda act, _payload: run(act), due))
 
     def create_worker(self, *lanes: Lane) -> Worker:
-        """Return a worker for *lanes*. Periodic jobs run in the order of their lanes, then of registration."""
+        """Return a worker for *lanes*. Periodic jobs run in lane order, then in registration order."""
         handlers = {kind: handler for lane in lanes for kind, handler in self._handlers[lane].items()}
         schedule = [periodic for lane in lanes for periodic in self._schedule[lane]]
         return Worker(handlers, schedule, endless=self._retry_forever)

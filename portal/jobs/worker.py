@@ -1,7 +1,7 @@
-"""The worker: takes jobs one after the other, and starts what is due by the clock.
+"""The background worker, which runs queued jobs one at a time and starts scheduled ones.
 
-Any number of workers may run. Killed at any moment, nothing is lost: the lease of what it was doing
-ends, and another worker (or itself, restarted) does it again.
+Any number of workers may run, and killing one loses nothing. The lease on its job expires, and the job is run
+again by another worker or after a restart.
 """
 
 from __future__ import annotations
@@ -30,31 +30,32 @@ from portal.jobs.queue import Taken
 log = logging.getLogger(__name__)
 
 Handler = Callable[[Actor, Mapping[str, Any]], object]
-"""Does one job: with the system's act and the payload. Uses `db.run` itself; may be called twice.
+"""A job handler, called with the system actor and the payload.
 
-Of periodic work, the answer says whether something was done, so that there may be more.
+It calls `db.run` itself and must be idempotent. A periodic handler returns a true value if it did some work,
+in which case there may be more.
 """
 Due = Callable[[Actor], bool]
-"""Whether periodic work has anything to do: a look that writes nothing."""
+"""A read-only check of whether a periodic job has any work to do."""
 Clock = Callable[[], datetime]
 
 PAUSE: Final = 0.5
-"""Seconds between looks when there is nothing to do: the longest a new job waits on an idle worker."""
+"""The polling interval in seconds, which is the longest that a new job waits for an idle worker."""
 SOON: Final = 200
-"""Into how many parts the time between two turns of periodic work is divided; in each, `Due` is asked once.
+"""The maximum number of times that a periodic job's `DueCheck` runs per period.
 
-What comes every second is asked about at every look, what comes every hour after 18 seconds. Asked at every
-look, all of it took a worker without work a twentieth of a processor.
+A job that runs every second is checked on every poll, and an hourly one every 18 seconds. Running every check
+on every poll would cost an idle worker about 5 % of a CPU.
 """
 _EPOCH: Final = datetime(2000, 1, 1, tzinfo=UTC)
 
 
 @dataclass(frozen=True)
 class Periodic:
-    """Work at every multiple of *every* since 2000-01-01 UTC, done by one of all workers.
+    """A job that one worker runs at every multiple of *every* since 2000-01-01 UTC.
 
-    Where *due* says that there is nothing to do, nothing is begun, and it is asked again soon: an idle
-    worker writes nothing.
+    If *due* finds no work, the job is not started and the check is repeated soon, so an idle worker never
+    writes.
     """
 
     kind: str
@@ -63,14 +64,14 @@ class Periodic:
     due: Due | None = None
 
     def slot(self, at: datetime) -> datetime:
-        """The last multiple at or before *at*: the same on every worker whose clock is right."""
+        """Return the start of the period containing *at*. Workers with correct clocks agree on it."""
         return _EPOCH + (at - _EPOCH) // self.every * self.every
 
 
 class Worker:
-    """Does jobs of the kinds in *handlers*, and *schedule*. One thread uses one worker.
+    """A worker for the job kinds in *handlers* and the periodic jobs in *schedule*. Use one per thread.
 
-    Jobs of the kinds in *endless* are never given up, however often they fail.
+    Jobs whose kind is in *endless* are retried forever.
     """
 
     def __init__(
@@ -87,24 +88,25 @@ class Worker:
         self.owner = f"{socket.gethostname()[:24]}:{os.getpid()}:{new_id()[-12:]}"
 
     def run_once(self, at: datetime | None = None) -> bool:
-        """Start what is due by the clock, then do one job of the queue; whether there was one.
+        """Run due periodic jobs, then one queued job. Return whether there was a queued job.
 
-        Everything happens at the time *at*, or else each part at the time it begins. A job that fails
-        is put back with a delay; only trouble with the database itself is raised.
+        Every step uses the time *at* if given, otherwise the time at which it starts. A failed job is
+        rescheduled with a delay; only database errors are raised.
         """
         clock = _clock(at)
         for periodic in self._schedule:
             if at is not None or self._is_its_turn(periodic):
                 self._begin(periodic, clock)
-        taken = self._claim(clock())
-        if taken is None:
+        job = self._claim(clock())
+        if job is None:
             return False
-        self._do(taken, clock())
+        self._do(job, clock())
         return True
 
     def _is_its_turn(self, periodic: Periodic) -> bool:
         now, last = datetime.now(UTC), self._asked.get(periodic.kind)
-        if last is not None and abs(now - last) < periodic.every / SOON:  # a clock may be set back
+        # abs(), as the clock may be set back
+        if last is not None and abs(now - last) < periodic.every / SOON:
             return False
         self._asked[periodic.kind] = now
         return True
@@ -116,45 +118,45 @@ class Worker:
             return
         if periodic.due is not None and not periodic.due(act):
             return
-        begun = db.run(queue.begin_slot, act, kind=periodic.kind, slot=slot, owner=self.owner)
+        job = db.run(queue.begin_slot, act, kind=periodic.kind, slot=slot, owner=self.owner)
         self._slots[periodic.kind] = slot
-        if begun is not None:
-            self._do(begun, clock())
+        if job is not None:
+            self._do(job, clock())
 
     def _claim(self, at: datetime) -> Taken | None:
-        """The next job. A look comes first: a write transaction is a lock and a wait for the disk."""
+        """Claim the next job. Check with a read first, since a write costs a lock and a disk sync."""
         act, kinds = system_actor(at), tuple(self._handlers)
         if not db.read(queue.is_waiting, act, kinds=kinds):
             return None
         return db.run(queue.claim, act, owner=self.owner, kinds=kinds, endless=self._endless)
 
     def drain(self, at: datetime | None = None) -> int:
-        """Do everything there is to do, and what comes of it; how many jobs it took.
+        """Run jobs, including any they enqueue, until none is left. Return the number of queued jobs run.
 
-        For rehearsals, tests and ``worker --once``: what is due by the clock is done in every round.
-        *at* as in `run_once`.
+        Used by rehearsals, tests and ``worker --once``. Periodic jobs run on every iteration. For *at*, see
+        `run_once`.
         """
         clock, count = _clock(at), 0
         while True:
             before = count
             more = [bool(periodic.handler(system_actor(clock()), {})) for periodic in self._schedule]
-            while taken := self._claim(clock()):
-                self._do(taken, clock())
+            while job := self._claim(clock()):
+                self._do(job, clock())
                 count += 1
             if count == before and not any(more):
                 return count
 
     def run_forever(self, stop: threading.Event) -> None:
-        """Work until *stop* is set. Trouble with the database is waited out, with growing pauses."""
-        trouble = 0
+        """Run until *stop* is set, retrying with increasing pauses after database errors."""
+        failures = 0
         while not stop.is_set():
             try:
                 busy = self.run_once()
-                trouble = 0
+                failures = 0
             except (SQLAlchemyError, PortalError, OSError):
-                trouble += 1
+                failures += 1
                 log.exception("the worker cannot work; trying again")
-                stop.wait(min(trouble, 5))  # no longer: letters and receipts wait for the next try
+                stop.wait(min(failures, 5))  # Keep it short: letters and receipts are waiting.
                 continue
             if not busy:
                 stop.wait(PAUSE)
@@ -164,23 +166,23 @@ class Worker:
             self._do_and_tell(taken, at)
 
     def _do_and_tell(self, taken: Taken, at: datetime) -> None:
-        begun = time.monotonic()
+        started = time.monotonic()
 
         def now() -> datetime:
-            return at + timedelta(seconds=time.monotonic() - begun)
+            return at + timedelta(seconds=time.monotonic() - started)
 
         error = None
         with self._heartbeats(taken, now):
             try:
                 self._handlers[taken.kind](system_actor(at), taken.payload)
-            except Exception as trouble:
-                # Not the key: it may be what lets somebody in.
+            except Exception as exc:
+                # Do not log the job's key, which may contain a credential.
                 log.exception("job %s (%s) failed, attempt %s", taken.id, taken.kind, taken.attempts)
-                error = f"{type(trouble).__name__}: {trouble}"
+                error = f"{type(exc).__name__}: {exc}"
         if error is None:
-            held = db.run(queue.finish, system_actor(now()), taken=taken, owner=self.owner)
+            still_leased = db.run(queue.finish, system_actor(now()), taken=taken, owner=self.owner)
         else:
-            held = db.run(
+            still_leased = db.run(
                 queue.fail,
                 system_actor(now()),
                 taken=taken,
@@ -188,7 +190,7 @@ class Worker:
                 error=error,
                 endless=taken.kind in self._endless,
             )
-        if not held:
+        if not still_leased:
             log.warning("job %s (%s) was taken over by another worker meanwhile", taken.id, taken.kind)
         facts = {
             "event": "job",
@@ -196,17 +198,17 @@ class Worker:
             "job": taken.id,
             "attempt": taken.attempts,
             "outcome": "done" if error is None else "failed",
-            "ms": round(1000 * (time.monotonic() - begun), 1),
+            "ms": round(1000 * (time.monotonic() - started), 1),
         }
         log.info("job", extra={"facts": facts})
 
     @contextmanager
     def _heartbeats(self, taken: Taken, now: Callable[[], datetime]) -> Iterator[None]:
-        """Prolong the lease from another thread while a long job runs; a killed process stops doing so."""
-        over = threading.Event()
+        """Extend the lease from a background thread while a job runs. This stops if the process dies."""
+        finished = threading.Event()
 
         def beat() -> None:
-            while not over.wait(queue.LEASE.total_seconds() / 3):
+            while not finished.wait(queue.LEASE.total_seconds() / 3):
                 try:
                     db.run(queue.heartbeat, system_actor(now()), taken=taken, owner=self.owner)
                 except (SQLAlchemyError, PortalError):
@@ -217,10 +219,10 @@ class Worker:
         try:
             yield
         finally:
-            over.set()
+            finished.set()
             thread.join()
 
 
 def _clock(at: datetime | None) -> Clock:
-    """A clock that stands at *at*; without, the real one."""
+    """Return a clock frozen at *at*, or the real clock if *at* is None."""
     return (lambda: datetime.now(UTC)) if at is None else lambda: at

@@ -1,4 +1,4 @@
-"""Mail that came back: reports of mail servers are read and the messages they name marked. Use cases."""
+"""Process bounce reports and mark the messages they refer to as bounced."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _ID: Final = re.compile(r"[0-9a-f]{32}")
 
 @dataclass
 class Counts:
-    """What a mailbox held: reports, messages marked, those marked before, reports of nothing of ours."""
+    """Totals for a mailbox: reports read, and messages newly marked, already marked or not found."""
 
     reports: int = 0
     marked: int = 0
@@ -33,23 +33,23 @@ class Counts:
 
 
 def take_bounces(act: Actor, data: bytes) -> Counts:
-    """Read the reports in *data* (a message or an mbox) and mark what came back; may be repeated.
+    """Mark the messages reported as bounced in *data* (one message or an mbox). Idempotent.
 
-    Each report is a transaction of its own. Raises `PortalError` for more than `dsn.MAX_BYTES`.
+    Each report runs in its own transaction. Raises `PortalError` if *data* exceeds `dsn.MAX_MAILBOX_BYTES`.
     """
     if len(data) > dsn.MAX_BYTES:
         raise PortalError(msg("The mailbox is larger than %(most)s MB. Divide it.", most=dsn.MAX_BYTES >> 20))
     counts = Counts()
     for message in dsn.split(data):
-        for returned in dsn.read(message):
+        for bounce in dsn.read(message):
             counts.reports += 1
-            outcome = db.run(mark_returned, act, returned=returned)
+            outcome = db.run(mark_returned, act, returned=bounce)
             setattr(counts, outcome, getattr(counts, outcome) + 1)
     return counts
 
 
 def mark_returned(session: Session, act: Actor, *, returned: dsn.Returned) -> str:
-    """Mark the message as bounced, with the reason: ``marked``, ``known`` (before) or ``unknown``."""
+    """Mark a message as bounced. Return ``marked``, ``known`` (already marked) or ``unknown``."""
     if Role.system not in act.roles:
         raise NotFound
     message_id = _found(session, returned)
@@ -58,7 +58,7 @@ def mark_returned(session: Session, act: Actor, *, returned: dsn.Returned) -> st
     row = db.lock(session, Message, message_id)
     if row.state in {MessageState.bounced, MessageState.failed}:
         return "known"
-    if row.state is MessageState.queued:  # it went out, and the worker died before it wrote that down
+    if row.state is MessageState.queued:  # It was sent, but the worker died before recording that.
         row.state = transition(MESSAGE_MOVES, row.state, MessageState.sent, msg("The message"))
         row.sent_at = act.at
     row.state = transition(MESSAGE_MOVES, row.state, MessageState.bounced, msg("The message"))
@@ -69,11 +69,11 @@ def mark_returned(session: Session, act: Actor, *, returned: dsn.Returned) -> st
 
 
 def _found(session: Session, returned: dsn.Returned) -> str | None:
-    """By its own name; else the newest message that was sent to that address."""
+    """Find the message by its id, or else the newest one that was sent to the recipient."""
     if returned.name is not None and _ID.fullmatch(returned.name):
-        found = session.scalar(sa.select(Message.id).where(Message.id == returned.name))
-        if found is not None:
-            return found
+        message_id = session.scalar(sa.select(Message.id).where(Message.id == returned.name))
+        if message_id is not None:
+            return message_id
     for recipient in returned.recipients:
         query = (
             sa.select(Message.id)
@@ -82,6 +82,6 @@ def _found(session: Session, returned: dsn.Returned) -> str | None:
             .order_by(Message.id.desc())
             .limit(1)
         )
-        if (found := session.scalar(query)) is not None:
-            return found
+        if (message_id := session.scalar(query)) is not None:
+            return message_id
     return None

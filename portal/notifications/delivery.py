@@ -1,7 +1,7 @@
-"""Delivery: messages that are due are written out and handed to the mail server, by the worker.
+"""Render due messages from the outbox and send them by SMTP or to the local inbox.
 
-Each is leased for the time of one attempt and sent outside any transaction. If the worker dies in
-between, the message is sent again under the same Message-ID, which mail programs show once.
+The worker leases each message for one attempt and sends it outside any transaction. If the worker dies, the
+message is sent again with the same Message-ID, so that mail clients show it only once.
 """
 
 from __future__ import annotations
@@ -55,24 +55,27 @@ __all__ = [
 log = logging.getLogger(__name__)
 
 LEASE: Final = timedelta(minutes=4)
-"""Longer than one attempt takes within the time-outs of `SmtpMailer`."""
+"""Longer than one attempt can take within the timeouts of `SmtpMailer`."""
 ATTEMPTS: Final = 12
-"""After about 2 hours of trying a message has failed."""
+"""A message fails permanently after this many attempts, which take about 2 hours."""
 BATCH: Final = 20
-"""Messages that one call of `deliver_due` hands over in any case, unless they take `SECONDS`."""
+"""The number of messages that one call of `deliver_due` attempts, unless it exceeds `HARD_TIME_LIMIT`."""
 SLICE: Final = 0.4
-"""Seconds for which it goes on beyond those. It is called every second, and leaves the rest to people."""
+"""After `MIN_BATCH_SIZE` messages, sending continues only until this many seconds have elapsed.
+
+The job runs every second, and the rest of that second is left for web requests.
+"""
 SECONDS: Final = 5.0
-"""After these it begins no message at all."""
+"""No new message is started after this many seconds."""
 TEMPLATES: Final = TEMPLATES_DIR / "mail"
 
 
-# --- writing --------------------------------------------------------------------------------------
+# --- Rendering ---
 
 
 @lru_cache(maxsize=64)
 def _environment(style: Style) -> jinja2.Environment:
-    """Mail templates for one way of reading. Plain text: nothing is escaped; what is missing is an error."""
+    """Return the Jinja environment for one date style. Nothing is escaped; undefined values raise."""
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(TEMPLATES),
         extensions=["jinja2.ext.i18n"],
@@ -95,9 +98,9 @@ def _environment(style: Style) -> jinja2.Environment:
         return str(text_in(texts, language))
 
     def greeting(company: Mapping[str, str] | None = None, person: str = "") -> str:
-        """The lines that a message begins with, and an empty one; nothing where nobody is named."""
-        found = salutation(in_language(company), person)
-        return f"{found.render(language)}\n\n" if found else ""
+        """Return the salutation followed by a blank line, or "" if there is no name."""
+        opening = salutation(in_language(company), person)
+        return f"{opening.render(language)}\n\n" if opening else ""
 
     environment.globals.update(
         _=translate, gettext=translate, ngettext=translate_n, language=language, greeting=greeting
@@ -107,16 +110,17 @@ def _environment(style: Style) -> jinja2.Environment:
 
 
 def _when(iso: str, style: Style) -> str:
-    """A time (ISO 8601 with zone) in the reader's way, with its weekday and its zone."""
+    """Format an ISO 8601 time with offset in the reader's style, including the weekday and zone."""
     return " ".join(write_instant(datetime.fromisoformat(iso), style, weekday=True))
 
 
 def written(
     template: str, language: str, values: Mapping[str, Any], mail: Mailer, to: Reader | None = None
 ) -> tuple[str, str]:
-    """Subject and text of a message, as *to* reads dates. The template gets *values* and ``base_url``.
+    """Render a message's subject and body, formatting dates as *to* prefers.
 
-    Raises `Rejected` where the template is missing, breaks on the values, or has no subject.
+    The template receives *values* and ``base_url``. Raises `PermanentMailError` if the template is missing,
+    fails to render, or has no subject or body.
     """
     style = Style(language, (to and to.zone) or mail.timezone, era=bool(to and to.era))
     try:
@@ -126,7 +130,7 @@ def written(
     first, _, body = text.partition("\n")
     if not first.startswith("Subject: ") or not body.strip():
         raise Rejected(f"{template}.txt must begin with a line “Subject: …” and have a text")
-    # A line break in a name must not become a header of its own.
+    # Collapse whitespace, so that a line break in a name cannot inject a header.
     return " ".join(first.removeprefix("Subject: ").split()), body.strip() + "\n"
 
 
@@ -141,29 +145,32 @@ def _composed(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
     message["From"] = mail.sender
     message["To"] = Address(username=local, domain=domain)
     message["Subject"] = subject
-    # What is our own and ASCII is set as it is, not parsed and written again.
+    # Our own ASCII values are set raw, which avoids parsing and refolding them.
     message.set_raw("Date", format_datetime(at))
-    # Its own id: a second sending can be seen to be the same, and what comes back is found by it.
+    # A stable id lets recipients detect a duplicate and lets us match bounces.
     message["Message-ID"] = f"<{due.id}@{mail.domain}>"
     if due.request_id:
-        message.set_raw("X-Request-Id", due.request_id)  # whoever has the mail finds the act in the log
-    message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: no holiday replies
+        message.set_raw("X-Request-Id", due.request_id)  # Links the email to its request in the logs.
+    message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: suppress auto-replies.
     message.set_content(text, cte="base64" if not text.isascii() else None)
     message["Content-Language"] = due.language
     return message
 
 
-# --- ways out -------------------------------------------------------------------------------------
+# --- Backends ---
 
 
 @dataclass(frozen=True)
 class InboxMailer:
-    """Puts each message into *folder* as ``<id>.eml``; the inbox page shows them (laptop, rehearsal)."""
+    """A backend for local development and rehearsals that writes ``<id>.eml`` files to *folder*.
+
+    The inbox page displays them.
+    """
 
     folder: Path
 
     def send(self, name: str, message: EmailMessage) -> None:
-        """Write the file so that it is there whole or not at all, whatever happens meanwhile."""
+        """Write the message's file atomically and durably."""
         self.folder.mkdir(parents=True, exist_ok=True)
         path = self.folder / f"{name}.eml"
         temporary = path.with_suffix(f".{os.getpid()}.tmp")
@@ -174,27 +181,30 @@ class InboxMailer:
         temporary.replace(path)
         descriptor = os.open(self.folder, os.O_RDONLY)
         try:
-            os.fsync(descriptor)  # the name too
+            os.fsync(descriptor)  # Persist the directory entry too.
         finally:
             os.close(descriptor)
 
 
 @dataclass(frozen=True)
 class SmtpMailer:
-    """Hands messages to a mail server: ``smtp://user:password@host:587`` or ``smtps://host:465``."""
+    """A backend that sends by SMTP: ``smtp://user:password@host:587`` or ``smtps://host:465``."""
 
     url: str
     timeout: float = 10.0
-    """Seconds for connecting, and for each answer until the server has let us in."""
+    """The timeout in seconds for connecting and for each reply up to authentication."""
     taking: float = 45.0
-    """Seconds for each answer about the message. A server may have it and scan it before it says so: who
-    gives up then sends it twice (RFC 5321 §4.5.3.2.6)."""
+    """The timeout in seconds for each reply about the message.
 
-    def send(self, name: str, message: EmailMessage) -> None:  # noqa: ARG002 - the server has no names
+    A server may scan a message that it has received before acknowledging it, so timing out early causes
+    duplicates (RFC 5321 §4.5.3.2.6).
+    """
+
+    def send(self, name: str, message: EmailMessage) -> None:  # noqa: ARG002 - SMTP does not need the id
         """Send one message.
 
-        Raises `Rejected` for a final refusal (5xx), `NotNow` for a passing one (4xx), and `OSError` where
-        the server cannot be reached or takes nothing from us, whichever message it were.
+        Raises `PermanentMailError` for a 5xx reply, `TemporaryMailError` for a 4xx reply, and `OSError` if
+        the server is unreachable or accepts no messages at all.
         """
         with self._connected() as server, _smtp_errors():
             assert server.sock is not None
@@ -203,7 +213,7 @@ class SmtpMailer:
 
     @cached_property
     def _trust(self) -> ssl.SSLContext:
-        """Reading the system's certificates takes longer than sending a message."""
+        """The TLS context, cached because loading the system's certificates is slower than sending."""
         return ssl.create_default_context()
 
     @contextmanager
@@ -211,14 +221,14 @@ class SmtpMailer:
         try:
             server = self._connect()
         except smtplib.SMTPException as error:
-            # Even a final answer (“554 no service here”) is about us, not about the message.
+            # Even a permanent error ("554 no service here") concerns the connection, not the message.
             raise OSError(f"the mail server cannot be used: {error}") from error
         with closing(server):
             try:
                 yield server
             finally:
                 if server.sock is not None:
-                    with suppress(OSError):  # how it says goodbye changes nothing about the message
+                    with suppress(OSError):  # A failed QUIT does not affect the message.
                         server.sock.settimeout(1)
                         server.quit()
 
@@ -244,7 +254,7 @@ class SmtpMailer:
         if url.scheme == "smtp" and server.has_extn("starttls"):
             server.starttls(context=self._trust)
         elif url.scheme == "smtp" and (url.username or url.hostname not in LOOPBACK):
-            # Somebody in between could have taken the offer away to get the password, or a link that lets in.
+            # An attacker could have stripped STARTTLS to capture the password or a sign-in link.
             raise OSError("the mail server offers no STARTTLS; nothing is sent in the clear")
         if url.username:
             server.login(unquote(url.username), unquote(url.password or ""))
@@ -252,7 +262,7 @@ class SmtpMailer:
 
 @contextmanager
 def _smtp_errors() -> Iterator[None]:
-    """Smtplib's errors as the two kinds that matter: final or passing."""
+    """Classify smtplib errors as permanent, temporary, or a failure of the server."""
     try:
         yield
     except smtplib.SMTPRecipientsRefused as error:
@@ -267,29 +277,29 @@ def _smtp_errors() -> Iterator[None]:
 
 
 def _refusal(code: int, reason: object) -> Exception:
-    words = reason.decode("utf-8", "replace") if isinstance(reason, bytes) else str(reason)
-    if code == 421:  # RFC 5321 §3.8: the server is closing down, whatever it was asked
-        return OSError(f"{code} {words}")
-    return (Rejected if code >= 500 else NotNow)(f"{code} {words}")
+    text = reason.decode("utf-8", "replace") if isinstance(reason, bytes) else str(reason)
+    if code == 421:  # RFC 5321 §3.8: the server is shutting down, whatever the command was.
+        return OSError(f"{code} {text}")
+    return (Rejected if code >= 500 else NotNow)(f"{code} {text}")
 
 
 def mailer_for(settings: Settings, reader: Callable[[str], Reader] | None = None) -> Mailer:
-    """The mailer that the settings ask for; give it to `configure`. For *reader* see `Mailer`."""
+    """Build the mailer for *settings*, to pass to `configure_mailer`. For *reader*, see `Mailer`."""
     inbox = settings.mail == "inbox"
     backend: Backend = InboxMailer(settings.outbox_dir) if inbox else SmtpMailer(settings.mail)
-    made = Mailer(backend, settings.mail_from, settings.base_url, settings.secrets, settings.timezone)
-    return replace(made, reader=reader) if reader else made
+    instance = Mailer(backend, settings.mail_from, settings.base_url, settings.secrets, settings.timezone)
+    return replace(instance, reader=reader) if reader else instance
 
 
-# --- sending --------------------------------------------------------------------------------------
+# --- Sending ---
 
 
 @db.prepared
 def _leased(at: datetime, until: datetime) -> sa.Executable:
     due = sa.select(Message.id).where(Message.state == MessageState.queued, Message.next_at <= at)
     first = due.order_by(Message.next_at, Message.id).limit(1).with_for_update(skip_locked=True)
-    taken = sa.update(Message).where(Message.id == first.correlate(None).scalar_subquery())
-    return taken.values(attempts=Message.attempts + 1, next_at=until).returning(*Message.__table__.columns)
+    update = sa.update(Message).where(Message.id == first.correlate(None).scalar_subquery())
+    return update.values(attempts=Message.attempts + 1, next_at=until).returning(*Message.__table__.columns)
 
 
 def _lease(session: Session, act: Actor) -> Message | None:
@@ -297,7 +307,7 @@ def _lease(session: Session, act: Actor) -> Message | None:
 
 
 def is_waiting(session: Session, act: Actor) -> bool:
-    """Whether a message is due: a look, so that an idle worker takes no write lock."""
+    """Return whether a message is due. Read-only, so that an idle worker takes no write lock."""
     query = (
         sa.select(Message.id).where(Message.state == MessageState.queued, Message.next_at <= act.at).limit(1)
     )
@@ -306,7 +316,7 @@ def is_waiting(session: Session, act: Actor) -> bool:
 
 @db.prepared
 def _sent(message_id: str, at: datetime) -> sa.Executable:
-    # Not "=": PostgreSQL knows the queue as empty, and would look for the message among all that wait.
+    # Avoid "=": PostgreSQL's statistics show the queue as empty, so it would scan all queued messages.
     is_queued = Message.state.is_not_distinct_from(MessageState.queued)
     queued = sa.update(Message).where(Message.id == message_id, is_queued)
     return queued.values(state=MessageState.sent, sent_at=at, secret=sa.null(), last_error=sa.null())
@@ -315,7 +325,7 @@ def _sent(message_id: str, at: datetime) -> sa.Executable:
 def _settle(
     session: Session, act: Actor, *, due: Message, trouble: Exception | None, more: bool
 ) -> Message | None:
-    """Write down what became of a message; with *more*, lease the next in the same wait for the disk."""
+    """Record the outcome of an attempt. With *more*, lease the next message in the same commit."""
     if trouble is None:
         _sent(session, due.id, act.at)
     else:
@@ -326,7 +336,7 @@ def _settle(
 def _not_sent(session: Session, act: Actor, due: Message, trouble: Exception) -> None:
     row = db.lock(session, Message, due.id)
     if row.state is not MessageState.queued or row.attempts != due.attempts:
-        return  # another worker had it after our lease ended, and knows better
+        return  # Our lease expired, and another worker has taken over.
     final = isinstance(trouble, Rejected)
     row.last_error = without_secrets(str(trouble) if final else f"{type(trouble).__name__}: {trouble}")
     if final or row.attempts >= ATTEMPTS:
@@ -337,37 +347,37 @@ def _not_sent(session: Session, act: Actor, due: Message, trouble: Exception) ->
 
 
 def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) -> int:
-    """Send some of what is due (`BATCH`, `SLICE`); how many messages were handed over.
+    """Send a batch of due messages and return how many were sent.
 
-    Runs its own transactions. Begins no message after `SECONDS`, and none after one that showed that the
-    mail server cannot be reached: the next would wait for the same time-out. Such messages are tried again
-    after growing delays. The time is *at*, or *clock*'s if that is later.
+    The batch is bounded by `MIN_BATCH_SIZE`, `SOFT_TIME_LIMIT` and `HARD_TIME_LIMIT`. It also ends if the
+    mail server is unreachable, since the next message would hit the same timeout. Such messages are retried
+    with backoff. This function runs its own transactions, at the time *at* or that of *clock* if it is later.
     """
 
     def now() -> datetime:
         return max(clock(), at).astimezone(UTC) if clock else at
 
-    # One at a time: a lease must not run out while its message waits its turn.
-    begun, tried, sent = time.monotonic(), 0, 0
+    # Lease one message at a time, so that no lease expires while its message is waiting.
+    started, tried, sent = time.monotonic(), 0, 0
     due = db.run(_lease, system_actor(now())) if db.read(is_waiting, system_actor(now())) else None
     while due is not None:
-        trouble = _send(due, now())
-        tried, sent = tried + 1, sent + (trouble is None)
-        in_time = time.monotonic() - begun < (SECONDS if tried < BATCH else SLICE)
-        more = in_time and not isinstance(trouble, OSError)
-        due = db.run(_settle, system_actor(now()), due=due, trouble=trouble, more=more)
+        error = _send(due, now())
+        tried, sent = tried + 1, sent + (error is None)
+        in_time = time.monotonic() - started < (SECONDS if tried < BATCH else SLICE)
+        more = in_time and not isinstance(error, OSError)
+        due = db.run(_settle, system_actor(now()), due=due, trouble=error, more=more)
     return sent
 
 
 def _send(due: Message, at: datetime) -> Exception | None:
-    """Hand one message over; the trouble, if there was any."""
+    """Send one message. Return the exception if it fails, otherwise None."""
     mail = mailer.current()
-    trouble: Exception | None = None
+    error: Exception | None = None
     try:
         mail.backend.send(due.id, _composed(due, at, mail))
-    except Exception as found:  # noqa: BLE001 - one message that cannot be sent does not hold up the others
-        trouble = found
-    outcome = "sent" if trouble is None else "refused" if isinstance(trouble, Rejected) else "not yet"
+    except Exception as exc:  # noqa: BLE001 - one bad message must not block the others
+        error = exc
+    outcome = "sent" if error is None else "refused" if isinstance(error, Rejected) else "not yet"
     facts = {
         "event": "mail",
         "message": due.id,
@@ -377,4 +387,4 @@ def _send(due: Message, at: datetime) -> Exception | None:
         "request": due.request_id,
     }
     log.info("mail", extra={"facts": facts})
-    return trouble
+    return error

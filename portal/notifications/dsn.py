@@ -1,7 +1,7 @@
-"""Delivery status notifications (RFC 3464) as mail servers return them: what each says. Pure.
+"""Parse bounce messages (delivery status notifications, RFC 3464).
 
-A mailbox for returned mail is open to anybody, so whatever is read is bounded, and nothing in it is
-believed but that a message of ours, which it must name, did not arrive.
+Anyone can write to the bounce mailbox, so all input is bounded. A report is trusted only to say that one of
+our messages, which it must identify, was not delivered.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from email.message import Message
 from typing import Final
 
 MAX_BYTES: Final = 64 << 20
-"""Of a whole mailbox."""
+"""The maximum size of a mailbox."""
 MAX_MESSAGE: Final = 1 << 20
-"""Of one message; of a longer one only its beginning is read, where the report stands."""
+"""The number of bytes read from each message. The report is at the start, so the rest is ignored."""
 MAX_MESSAGES: Final = 10_000
 MAX_PARTS: Final = 50
 MAX_RECIPIENTS: Final = 100
@@ -29,7 +29,7 @@ _MESSAGE_ID: Final = re.compile(r"<\s*([^<>@\s]{1,128})@[^<>\s]{1,255}>")
 
 @dataclass(frozen=True)
 class Returned:
-    """That one recipient did not get one message. ``name`` is the left part of its Message-ID, if told."""
+    """A failed delivery to one recipient. ``name`` is the local part of the Message-ID, if reported."""
 
     name: str | None
     recipients: tuple[str, ...]
@@ -37,15 +37,15 @@ class Returned:
 
 
 def without_secrets(text: str) -> str:
-    """*text* of a mail server, in one line, without links and long runs of letters.
+    """Return a mail server's *text* as one line, with URLs and token-like strings redacted.
 
-    Servers quote from what they refuse, and the mail held a link that lets somebody in.
+    Servers may quote a rejected message, which can contain a sign-in link.
     """
     return " ".join(_LINK.sub("…", text).split())[:300]
 
 
 def split(data: bytes) -> Iterator[bytes]:
-    """The messages of *data*: one message, or a mailbox in the mbox format."""
+    """Yield the messages in *data*, which is either a single message or an mbox."""
     if not data.startswith(b"From "):
         yield data[:MAX_MESSAGE]
         return
@@ -56,7 +56,7 @@ def split(data: bytes) -> Iterator[bytes]:
 
 
 def read(message: bytes) -> tuple[Returned, ...]:
-    """What a message says did not arrive; nothing where it is no report of a failure, or cannot be read."""
+    """Return the failures that a message reports; none if it is not a bounce or cannot be parsed."""
     if message.lower().count(b"content-type:") > MAX_PARTS:
         return ()
     try:
@@ -66,7 +66,7 @@ def read(message: bytes) -> tuple[Returned, ...]:
         parts = list(parsed.walk())[: MAX_PARTS + 1]
         return tuple(_failures(parts))
     except (RecursionError, ValueError, LookupError, TypeError, AttributeError):
-        return ()  # the parser gave up on what only looks like a report
+        return ()  # The parser failed on a malformed report.
 
 
 def _failures(parts: list[Message]) -> Iterator[Returned]:
@@ -85,24 +85,24 @@ def _field(block: Message, name: str) -> str:
 
 
 def _name(parts: list[Message]) -> str | None:
-    """The name of the message that came back: from its head, which the report returns."""
+    """Return the local part of the bounced message's Message-ID, from the returned headers."""
     for part in parts[1:]:
         if part.get_content_type() in {"text/rfc822-headers", "message/global-headers"}:
             payload = part.get_payload(decode=True)
             text = payload.decode("ascii", "replace") if isinstance(payload, bytes) else ""
-            found = re.search(r"(?im)^message-id:\s*(<[^<>\r\n]+>)", text[:20_000])
-            given = found.group(1) if found else ""
+            header = re.search(r"(?im)^message-id:\s*(<[^<>\r\n]+>)", text[:20_000])
+            message_id = header.group(1) if header else ""
         else:
-            given = str(part.get("Message-ID", ""))
-        if match := _MESSAGE_ID.fullmatch(given.strip()):
+            message_id = str(part.get("Message-ID", ""))
+        if match := _MESSAGE_ID.fullmatch(message_id.strip()):
             return match.group(1)
     return None
 
 
 def _recipients(block: Message) -> tuple[str, ...]:
-    """As we wrote it first, then as the last server knew it."""
+    """Return the original recipient, then the final recipient as the last server saw it."""
     fields = (_field(block, name).partition(";")[2] for name in ("Original-Recipient", "Final-Recipient"))
-    return tuple(dict.fromkeys(found.group() for field in fields if (found := _ADDRESS.search(field))))
+    return tuple(dict.fromkeys(match.group() for field in fields if (match := _ADDRESS.search(field))))
 
 
 def _reason(block: Message) -> str:

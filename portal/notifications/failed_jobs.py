@@ -1,4 +1,4 @@
-"""Work that the worker has given up, and that somebody decides to leave undone."""
+"""Discard permanently failed jobs and record that in the audit log."""
 
 from __future__ import annotations
 
@@ -12,6 +12,6 @@ from portal.jobs import queue
 
 
 def drop(session: Session, act: Actor, *, shown: int | None = None) -> None:
-    """`queue.dismiss`, and in the log how many jobs of each kind: nothing else tells of them afterwards."""
+    """Delete the dead jobs and log their count by kind, which is the only record left of them."""
     if kinds := queue.dismiss(session, act, shown=shown):
         log.append(session, act, "jobs:job:dropped", "given up", {"kinds": Counter(kinds)})

@@ -1,4 +1,4 @@
-"""How the headers of a message are written, so that every mail program shows the subject as it is."""
+"""Email header policies that make every mail client display the subject correctly."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any, Final
 
 
 class _Headers(HeaderRegistry):
-    """The standard library makes a new class for every header, and parses the same sender again and again."""
+    """A header registry with caches. The standard one creates a class and reparses for every header."""
 
     __getitem__ = lru_cache(maxsize=64)(HeaderRegistry.__getitem__)
     _parsed = lru_cache(maxsize=256)(HeaderRegistry.__call__)
@@ -21,33 +21,32 @@ class _Headers(HeaderRegistry):
 
 @lru_cache(maxsize=256)
 def _encoded(subject: str, linesep: str) -> str:
-    """Many get the same subject, and it is measured letter by letter."""
+    """Encode and fold a subject. Cached, because that is slow and many recipients share a subject."""
     charset = "us-ascii" if subject.isascii() else "utf-8"
     return Header(subject, charset, maxlinelen=76, header_name="Subject").encode(linesep=linesep)
 
 
 class _WholeSubjects(EmailPolicy):
-    """`EmailPolicy`, with a subject that comes back letter by letter.
+    """An `EmailPolicy` that preserves the subject exactly.
 
-    The standard library encodes only the words of a subject that need it, and breaks the line beside them:
-    the reader sees two spaces there, or one at the beginning. Here the whole subject is encoded (RFC 2047),
-    or none of it.
+    The standard library encodes only the words that need it and folds the line next to them, so the reader
+    sees a doubled or leading space. This policy encodes either the entire subject (RFC 2047) or none of it.
     """
 
     def fold(self, name: str, value: Any) -> str:
-        """The header *name* as it is sent, in lines of at most 76 characters where that can be."""
+        """Fold the header *name* into lines of at most 76 characters where possible."""
         if name.lower() != "subject":
             return str(super().fold(name, value))
         return f"{name}: {_encoded(str(value), self.linesep)}{self.linesep}"
 
     def fold_binary(self, name: str, value: Any) -> bytes:
-        """`fold`, as bytes."""
+        """Fold the header like `fold`, returning bytes."""
         if name.lower() != "subject":
             return bytes(super().fold_binary(name, value))
         return self.fold(name, value).encode("ascii")
 
 
 ASCII: Final = _WholeSubjects(header_factory=_Headers(), linesep=SMTP.linesep)
-"""For addresses in ASCII."""
+"""The policy for ASCII email addresses."""
 UTF8: Final = _WholeSubjects(header_factory=_Headers(), linesep=SMTP.linesep, utf8=True)
-"""For addresses with other characters; the mail server must know SMTPUTF8."""
+"""The policy for non-ASCII email addresses. The mail server must support SMTPUTF8."""

@@ -1,6 +1,6 @@
-"""What this installation sends mail with: sender, addresses of links, the key of secrets, the way out.
+"""Mail configuration: the backend, sender, base URL for links and key for encrypting secrets.
 
-`configure` is called once by the one place that knows the settings (and by a rehearsal for its own).
+`configure_mailer` is called once at startup, and again by a rehearsal for its own mailer.
 """
 
 from __future__ import annotations
@@ -17,26 +17,26 @@ from portal.core.encryption import Secrets, box
 
 
 class Backend(Protocol):
-    """A way out for one message."""
+    """A transport that sends one message at a time."""
 
     def send(self, name: str, message: EmailMessage) -> None:
-        """Hand *message* over; *name* is its id.
+        """Send *message*, whose id is *name*.
 
-        Raises `Rejected`, `NotNow`, or `OSError` (no message can be handed over now).
+        Raises `PermanentMailError`, `TemporaryMailError`, or `OSError` if no message can be sent at present.
         """
 
 
-class Rejected(Exception):  # noqa: N818 - reads as what happened
-    """The mail server will never take this message; trying again is pointless."""
+class Rejected(Exception):  # noqa: N818
+    """The mail server will never accept this message, so it must not be retried."""
 
 
-class NotNow(Exception):  # noqa: N818 - reads as what happened
-    """The mail server does not take this message at the moment; others it may."""
+class NotNow(Exception):  # noqa: N818
+    """The mail server cannot accept this message now, but may accept others."""
 
 
 @dataclass(frozen=True)
 class Reader:
-    """How the reader of a message reads dates: an IANA zone (None: the association's), and eras or not."""
+    """A recipient's date preferences: an IANA zone (None for the association's) and Japanese eras."""
 
     zone: str | None = None
     era: bool = False
@@ -48,9 +48,11 @@ def _anybody(_email: str) -> Reader:
 
 @dataclass(frozen=True)
 class Mailer:
-    """``sender`` is the From address, ``base_url`` begins every link, ``timezone`` is for times.
+    """The mail configuration.
 
-    ``reader`` tells how whoever has an address reads dates; who that is, this room does not know.
+    ``sender`` is the From address, ``base_url`` the prefix of every link, and ``timezone`` the default zone.
+    ``reader`` looks up the date preferences for an email address, because this package has no access to
+    users.
     """
 
     backend: Backend
@@ -60,19 +62,19 @@ class Mailer:
     timezone: str = "Asia/Tokyo"
     reader: Callable[[str], Reader] = _anybody
     later: Mapping[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = field(default_factory=dict)
-    """By template, what adds values to a message's own that exist only after its act was committed."""
+    """Per template, a function that supplies the values that exist only after the transaction commits."""
 
     @property
     def domain(self) -> str:
-        """The domain of Message-IDs."""
+        """The domain used in Message-IDs."""
         return self.sender.rpartition("@")[2] or "localhost"
 
     def encrypt(self, secret: Mapping[str, str]) -> bytes:
-        """*secret* so that only this installation can read it back (AES-128-CBC and HMAC, Fernet)."""
+        """Encrypt *secret* with the installation's key (Fernet: AES-128-CBC and HMAC)."""
         return box(self.secret_key, "outbox").encrypt(json.dumps(dict(secret)).encode())
 
     def decrypt(self, token: bytes) -> Mapping[str, str]:
-        """What was encrypted. Raises `Rejected` if the settings' secret key has changed since."""
+        """Decrypt *token*. Raises `PermanentMailError` if the secret key has changed."""
         try:
             secret: Mapping[str, str] = json.loads(box(self.secret_key, "outbox").decrypt(token))
         except InvalidToken as error:
@@ -86,13 +88,13 @@ _mailer: Mailer | None = None
 
 
 def configure(mailer: Mailer | None) -> None:
-    """Make *mailer* the one that `outbox.add` and `delivery.deliver_due` use."""
-    global _mailer  # noqa: PLW0603 - one process, one installation
+    """Set the mailer that `outbox.enqueue_message` and `delivery.deliver_due` use."""
+    global _mailer  # noqa: PLW0603 - one installation per process
     _mailer = mailer
 
 
 def current() -> Mailer:
-    """The mailer in use; a `RuntimeError` before `configure`."""
+    """Return the current mailer. Raises `RuntimeError` before `configure_mailer` is called."""
     if _mailer is None:
         raise RuntimeError("no mailer is configured")
     return _mailer

@@ -1,4 +1,4 @@
-"""The table of messages. Private to this room."""
+"""The outbox's table, private to this package."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from portal.db import Base, Id, Instant, Json, choice
 
 
 class MessageState(StrEnum):
-    """What became of a message (DESIGN §4)."""
+    """The delivery state of a message."""
 
     queued = "queued"
     sent = "sent"
@@ -31,7 +31,7 @@ MESSAGE_MOVES: Mapping[MessageState, frozenset[MessageState]] = {
 
 
 class Message(Base):
-    """One mail, written in the transaction of what it tells of, sent by the worker afterwards."""
+    """An email, stored in the transaction of the change it reports and sent later by the worker."""
 
     __tablename__ = "message"
 

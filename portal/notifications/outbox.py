@@ -1,6 +1,6 @@
-"""The outbox: messages are written with the change they tell of, and sent after it is committed.
+"""The transactional outbox: messages are stored with the change they report and sent after commit.
 
-So nothing is sent that was not committed, and nothing committed is forgotten.
+No message is sent for an uncommitted change, and none is lost for a committed one.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from portal.notifications import mailer
 from portal.notifications.models import MESSAGE_MOVES, Message, MessageState
 
 PAGE = 100
-"""Messages on one page of the staff's list."""
+"""The page size of the staff's message list."""
 ADDRESS_CHANGED: Final = "identity/email_changed"
-"""The last message to an address that a person gives up; its context has their ``person_id``."""
+"""The template of the last message to a person's former email address. Its context has ``person_id``."""
 
 PERSONAL: Final = frozenset({"invitation", "invitation_reminder", "identity/reset", "identity/email_confirm"})
-"""Templates with a link that lets somebody in. It is wiped once sent: these are made anew, not repeated."""
+"""Templates with a secret link. The link is erased once sent, so they must be reissued, not resent."""
 
 
 def add(
@@ -44,11 +44,11 @@ def add(
     context: Mapping[str, Any],
     secret: Mapping[str, str] | None = None,
 ) -> str:
-    """Queue one message; its id. A *key* that is there already is not queued again.
+    """Queue a message and return its id. If *key* already exists, return that message's id instead.
 
-    *template* names ``templates/mail/<template>.txt``; *context* (JSON) and *secret* are given to it.
-    *secret* (links that let somebody in) is stored encrypted and wiped once sent. Of two transactions
-    that queue the same key at once, the later one waits for the earlier one.
+    *template* names ``templates/mail/<template>.txt``, which receives *context* (JSON) and *secret*. *secret*
+    holds links that grant access; it is stored encrypted and erased once sent. If two transactions queue the
+    same key concurrently, the later one waits for the earlier.
     """
     if secret and template not in PERSONAL:
         raise ValueError(f"{template} is given a secret and is not among PERSONAL")
@@ -74,9 +74,9 @@ def add(
 
 
 def withdraw(session: Session, _act: Actor, *, key: str) -> bool:
-    """Do not send a message whose link is worth nothing any more; False if it is out already.
+    """Cancel a queued message whose link is no longer valid. Return False if it is not queued.
 
-    The worker may be handing it over at this very moment; then it goes out and its link leads nowhere.
+    If the worker is sending it at that moment, it is still delivered, with a dead link.
     """
     query = sa.select(Message).where(Message.key == key).with_for_update()
     message = session.scalars(query.execution_options(populate_existing=True)).first()
@@ -92,11 +92,11 @@ _LOST: Final = (MessageState.bounced, MessageState.failed)
 
 
 def repeat(session: Session, act: Actor, *, message_id: str) -> str:
-    """Send once more what bounced or was given up, as a message of its own; that one's id.
+    """Queue a copy of a bounced or failed message and return the copy's id. Idempotent.
 
-    What became of the first stays on record, and a late report about it is not taken for one about this.
-    Pressed twice it goes out once. Raises `Conflict` for one that arrived as far as is known, that had a
-    personal link, or whose address the person has given up.
+    The original keeps its outcome, and a late bounce for it is not attributed to the copy. Raises `Conflict`
+    if the message is not known to have failed, contained a secret link, or went to an email address that the
+    person no longer uses.
     """
     require_permission(act, Permission.messages_repeat)
     row = db.lock(session, Message, message_id)
@@ -123,7 +123,7 @@ def repeat(session: Session, act: Actor, *, message_id: str) -> str:
 
 
 def _again(row: Message) -> str:
-    """The key of the message that repeats this one; like it, it ends with the seat that it is for."""
+    """Return the key for this message's copy. Like the original key, it ends with the seat id."""
     return f"again:{row.id}:{row.key[-32:]}"
 
 
@@ -132,54 +132,55 @@ def _out(before: datetime) -> tuple[sa.ColumnElement[bool], ...]:
 
 
 def has_past(session: Session, *, before: datetime) -> bool:
-    """Whether there is a message of *before* that is out, or was given up; a campaign may still need it."""
+    """Return whether any unqueued message predates *before*, even one that a campaign still needs."""
     return session.scalar(sa.select(Message.id).where(*_out(before)).limit(1)) is not None
 
 
 def forget(session: Session, *, before: datetime) -> int:
-    """Delete such messages; how many. Those of a campaign stay together until its last one is of *before*.
+    """Delete unqueued messages that predate *before*, and return their number.
 
-    So the proof that a company was told of a vote lasts as long as anybody is written to about the dispute.
-    That an address was given up is told as long as anything that went there before.
+    A campaign's messages are retained until its newest one predates *before*, so the evidence that a company
+    was notified of a vote lasts as long as any mail about the dispute. An address change notice is retained
+    as long as any earlier message to that address.
     """
     campaign = db.json_field(Message.context, "campaign_id")
-    going_on = sa.select(campaign).where(Message.created_at >= before, campaign.is_not(None))
+    active_campaigns = sa.select(campaign).where(Message.created_at >= before, campaign.is_not(None))
     older = aliased(Message)
     sent_before = sa.exists().where(older.recipient == Message.recipient, older.id < Message.id)
     count = 0
-    for past in (
-        (Message.template != ADDRESS_CHANGED, sa.or_(campaign.is_(None), campaign.not_in(going_on))),
+    for conditions in (
+        (Message.template != ADDRESS_CHANGED, sa.or_(campaign.is_(None), campaign.not_in(active_campaigns))),
         (Message.template == ADDRESS_CHANGED, ~sent_before),
     ):
-        gone = sa.delete(Message).where(*_out(before), *past).returning(Message.id)
-        count += len(session.scalars(gone, execution_options={"synchronize_session": False}).all())
+        delete = sa.delete(Message).where(*_out(before), *conditions).returning(Message.id)
+        count += len(session.scalars(delete, execution_options={"synchronize_session": False}).all())
     return count
 
 
 def _to(addresses: Iterable[str]) -> sa.ColumnElement[bool]:
-    return sa.func.lower(Message.recipient).in_([one.lower() for one in addresses])
+    return sa.func.lower(Message.recipient).in_([address.lower() for address in addresses])
 
 
 def count_to(session: Session, addresses: Iterable[str]) -> int:
-    """How many messages to these addresses are kept. For other rooms, which have checked that the act may."""
+    """Count the stored messages to these email addresses. The caller must check permissions."""
     return session.scalar(sa.select(sa.func.count()).select_from(Message).where(_to(addresses))) or 0
 
 
 def forget_to(session: Session, addresses: Iterable[str]) -> None:
-    """Delete all messages to these addresses, sent or not. For other rooms, as `count_to`."""
+    """Delete all messages to these email addresses, sent or not. The caller must check permissions."""
     session.execute(sa.delete(Message).where(_to(addresses)))
 
 
 def given_up(session: Session, person_id: str) -> frozenset[str]:
-    """Addresses that were told that this person has another one now (`ADDRESS_CHANGED`). For other rooms."""
-    named = db.json_field(Message.context, "person_id").in_([person_id, f'"{person_id}"'])
-    told = sa.select(Message.recipient).where(Message.template == ADDRESS_CHANGED, named)
-    return frozenset(session.scalars(told))
+    """Return a person's former email addresses, from their `ADDRESS_CHANGED` notices."""
+    is_about_person = db.json_field(Message.context, "person_id").in_([person_id, f'"{person_id}"'])
+    query = sa.select(Message.recipient).where(Message.template == ADDRESS_CHANGED, is_about_person)
+    return frozenset(session.scalars(query))
 
 
 @dataclass(frozen=True)
 class MessageView:
-    """A message as staff may see it: never its text, which may hold a link that lets somebody in."""
+    """A message as staff see it. The body is omitted because it may contain a secret link."""
 
     id: str
     to: str
@@ -191,7 +192,7 @@ class MessageView:
     attempts: int
     last_error: str | None
     repeatable: bool
-    """Whether `repeat` sends it again."""
+    """Whether `resend_message` can send it again."""
 
 
 ORDERS: Final[Mapping[str, Any]] = {
@@ -202,7 +203,7 @@ ORDERS: Final[Mapping[str, Any]] = {
     "sent": Message.sent_at,
     "attempts": Message.attempts,
 }
-"""What messages can be sorted by."""
+"""The columns by which messages can be sorted."""
 
 
 def messages(
@@ -216,9 +217,10 @@ def messages(
     descending: bool = True,
     page: int = 1,
 ) -> tuple[tuple[MessageView, ...], int]:
-    """A page of messages (from 1), and how many there are; *text* is a part of the recipient's address.
+    """Return one page of messages (numbered from 1) and the total count.
 
-    *sort* is a key of `ORDERS`; messages alike are newest first.
+    *text* filters by a substring of the recipient's address. *sort* is a key of `MESSAGE_SORT_COLUMNS`; ties
+    are listed newest first.
     """
     require_permission(act, Permission.messages_read)
     where: list[Any] = [Message.state == MessageState(state)] if state in set(MessageState) else []
@@ -239,15 +241,19 @@ def messages(
 
 
 def messages_after(session: Session, act: Actor, *, after: str, limit: int) -> tuple[MessageView, ...]:
-    """At most *limit* messages whose ids follow *after*, the oldest first."""
+    """Return up to *limit* messages with ids greater than *after*, oldest first."""
     require_permission(act, Permission.messages_read)
     query = sa.select(Message).where(Message.id > after).order_by(Message.id).limit(limit)
     return _views(session, session.scalars(query).all())
 
 
-def _views(session: Session, found: Sequence[Message]) -> tuple[MessageView, ...]:
-    lost = [_again(row) for row in found if row.state in _LOST]
-    repeated = set(session.scalars(sa.select(Message.key).where(Message.key.in_(lost)))) if lost else set()
+def _views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, ...]:
+    resend_keys = [_again(row) for row in rows if row.state in _LOST]
+    repeated = (
+        set(session.scalars(sa.select(Message.key).where(Message.key.in_(resend_keys))))
+        if resend_keys
+        else set()
+    )
     return tuple(
         MessageView(
             row.id,
@@ -261,12 +267,12 @@ def _views(session: Session, found: Sequence[Message]) -> tuple[MessageView, ...
             row.last_error,
             row.state in _LOST and row.template not in PERSONAL and _again(row) not in repeated,
         )
-        for row in found
+        for row in rows
     )
 
 
 def backlog(session: Session, act: Actor) -> Backlog:
-    """How the outbox stands at the time of *act*; a message waits from its beginning, however often tried."""
+    """Return the outbox's backlog at the actor's time. Age counts from creation, not the last retry."""
     queued, failed = (Message.state == state for state in (MessageState.queued, MessageState.failed))
     query = sa.select(sa.func.count(), sa.func.min(Message.created_at)).where(queued)
     waiting, first = session.execute(query).one()
@@ -276,26 +282,26 @@ def backlog(session: Session, act: Actor) -> Backlog:
 
 @dataclass(frozen=True)
 class Outcome:
-    """What became of a message, and why it did not arrive if it did not."""
+    """A message's delivery state, and the error if it was not delivered."""
 
     state: str
     error: str | None
 
 
 def outcomes(session: Session, *, keys: Iterable[str]) -> Mapping[str, Outcome]:
-    """What became of the messages with these keys (a room's own); unknown ones are left out."""
-    wanted = list(keys)
-    found: dict[str, Outcome] = {}
-    for start in range(0, len(wanted), 500):  # as `portal.members.registry.service.members`
+    """Return the delivery status of the messages with these keys. Unknown keys are omitted."""
+    key_list = list(keys)
+    statuses: dict[str, Outcome] = {}
+    for start in range(0, len(key_list), 500):  # Query in chunks to limit the number of SQL parameters.
         query = sa.select(Message.key, Message.state, Message.last_error)
-        for key, state, error in session.execute(query.where(Message.key.in_(wanted[start : start + 500]))):
-            found[key] = Outcome(state.value, error)
-    return found
+        for key, state, error in session.execute(query.where(Message.key.in_(key_list[start : start + 500]))):
+            statuses[key] = Outcome(state.value, error)
+    return statuses
 
 
 @dataclass(frozen=True)
 class Latest:
-    """The newest message of a campaign to one seat: which, since when, and what became of it."""
+    """The template, queue time and state of a campaign's newest message to one seat."""
 
     template: str
     at: datetime
@@ -304,16 +310,16 @@ class Latest:
 
 @db.cached_query
 def latest_of_campaign(session: Session, campaign_id: str, *, since: datetime) -> Mapping[str, Latest]:
-    """The newest message to each seat, by its id, of those that tell of the campaign.
+    """Return the campaign's newest message to each seat, keyed by seat id, in one query.
 
-    Rooms end a message's key with the seat that it is for, and name the campaign in its context. *since* is
-    when the campaign began. One statement, however many members there are.
+    This relies on callers ending a message's key with the seat id and putting ``campaign_id`` in its context.
+    *since* is the start of the campaign.
     """
     seat = sa.func.substr(Message.key, sa.func.length(Message.key) - 31)
-    named = db.json_field(Message.context, "campaign_id")
+    message_campaign = db.json_field(Message.context, "campaign_id")
     newest = (
         sa.select(sa.func.max(Message.id).label("id"))
-        .where(Message.created_at >= since, named.in_([campaign_id, f'"{campaign_id}"']))
+        .where(Message.created_at >= since, message_campaign.in_([campaign_id, f'"{campaign_id}"']))
         .group_by(seat)
         .subquery()
     )

@@ -1,4 +1,4 @@
-"""Pages of messages: the staff's list of what became of each, and the laptop's inbox."""
+"""The staff's list of outgoing messages, and the inbox for local development."""
 
 from __future__ import annotations
 
@@ -118,26 +118,26 @@ _LINK = re.compile(r"https?://[^\s<>\"']*[^\s<>\"'.,;:!?)\]}」』。、]")
 
 @route(bp, "/messages", Permission.messages_read)
 def index() -> ResponseReturnValue:
-    """What became of each message; never its text, which may hold a link that lets somebody in."""
+    """List messages and their delivery state. Bodies are omitted, as they may contain secret links."""
     table = listing(SPEC)
-    wanted = table.wanted
-    asked: dict[str, Any] = {
-        "state": wanted.of("state"),
-        "template": wanted.of("kind"),
-        "text": wanted.text,
-        "sort": wanted.sort,
-        "descending": wanted.descending,
+    query = table.wanted
+    filters: dict[str, Any] = {
+        "state": query.of("state"),
+        "template": query.of("kind"),
+        "text": query.text,
+        "sort": query.sort,
+        "descending": query.descending,
     }
-    found, count = db.read(outbox.messages, current_actor(), **asked, page=wanted.page)
-    page, pages, _first = tables.cut(count, wanted.page, SPEC.size)
-    if page != wanted.page:  # an old link, or a filter that leaves fewer
-        found, count = db.read(outbox.messages, current_actor(), **asked, page=page)
+    messages, count = db.read(outbox.messages, current_actor(), **filters, page=query.page)
+    page, pages, _first = tables.cut(count, query.page, SPEC.size)
+    if page != query.page:  # The requested page is out of range.
+        messages, count = db.read(outbox.messages, current_actor(), **filters, page=page)
     return render_template(
         "notifications/index.html",
-        messages=found,
+        messages=messages,
         kinds=KIND_WORDS,
         states=STATE_WORDS,
-        table=table.of(tables.Slice(found, page, pages, count)),
+        table=table.of(tables.Slice(messages, page, pages, count)),
         given_up=db.read(queue.given_up, current_actor()),
         jobs=JOB_WORDS,
     )
@@ -145,31 +145,31 @@ def index() -> ResponseReturnValue:
 
 @route(bp, "/messages/<outgoing_id>/repeat", Permission.messages_repeat, methods=("POST",))
 def repeat(outgoing_id: str) -> ResponseReturnValue:
-    """Send a message again that did not arrive."""
+    """Resend an undelivered message."""
     db.run(outbox.repeat, current_actor(), message_id=outgoing_id)
     return flash_and_redirect(msg("The message is sent again."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/repeat", Permission.messages_repeat, methods=("POST",))
 def repeat_jobs() -> ResponseReturnValue:
-    """Have the worker begin anew what it has given up."""
+    """Retry all permanently failed jobs."""
     db.run(queue.try_again, current_actor())
     return flash_and_redirect(msg("What was given up is tried again."), "notifications.index")
 
 
 @route(bp, "/messages/jobs/dismiss", Permission.messages_repeat, methods=("POST",))
 def dismiss_jobs() -> ResponseReturnValue:
-    """Forget what the worker has given up."""
+    """Discard all permanently failed jobs."""
     db.run(failed_jobs.drop, current_actor(), shown=request.form.get("shown", 0, type=int))
     return flash_and_redirect(msg("What was given up is dropped."), "notifications.index")
 
 
-# --- the inbox of a laptop ------------------------------------------------------------------------
+# --- Local inbox ---
 
 
 @dataclass(frozen=True)
 class Mail:
-    """One message as its reader sees it."""
+    """A message in the local inbox."""
 
     id: str
     to: str
@@ -179,7 +179,7 @@ class Mail:
 
     @property
     def text(self) -> str:
-        """Its text. The list has none: for 200 messages that took longer than all else of the page."""
+        """The plain-text body, parsed on demand because that is too slow for a list of 200 messages."""
         body = BytesParser(policy=policy.default).parsebytes(self.path.read_bytes()).get_body(("plain",))
         return "" if body is None else str(body.get_content())
 
@@ -198,13 +198,13 @@ def _mail(path: Path) -> Mail:
 
 
 def _sent(message: EmailMessage) -> datetime | None:
-    """The time in the message's head; None where there is none, or none that can be read."""
+    """Return the time in the Date header, or None if it is missing or invalid."""
     at: datetime | None = getattr(message["Date"], "datetime", None)
     return at
 
 
 def linked(text: str) -> Markup:
-    """*text* harmless, with web addresses made clickable and line breaks kept."""
+    """Escape *text* as HTML, turning URLs into links and preserving line breaks."""
     html, end = Markup(""), 0
     for match in _LINK.finditer(text):
         html += escape(text[end : match.start()])
@@ -215,7 +215,7 @@ def linked(text: str) -> Markup:
 
 @public(bp, "/inbox")
 def inbox() -> ResponseReturnValue:
-    """All messages of this installation, newest first."""
+    """List the newest messages in the local inbox."""
     settings = for_this_machine()
     folder = settings.outbox_dir
     paths = sorted(folder.glob("*.eml"), reverse=True)[:_NEWEST] if folder.is_dir() else []
@@ -225,9 +225,9 @@ def inbox() -> ResponseReturnValue:
 
 @public(bp, "/inbox/<message_id>")
 def mail(message_id: str) -> ResponseReturnValue:
-    """One message."""
+    """Show one message from the local inbox."""
     path = for_this_machine().outbox_dir / f"{message_id}.eml"
     if not _ID.fullmatch(message_id) or not path.is_file():
         raise NotFound
-    shown = _mail(path)
-    return render_template("notifications/mail.html", mail=shown, text=linked(shown.text))
+    message = _mail(path)
+    return render_template("notifications/mail.html", mail=message, text=linked(message.text))

@@ -1,4 +1,4 @@
-"""The log stands alone: its tests need its own tables and no other room's."""
+"""Database templates with only the audit log's tables, since the log depends on no others."""
 
 from pathlib import Path
 

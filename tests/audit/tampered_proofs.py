@@ -1,4 +1,4 @@
-"""A proof with something changed in it: a character, a line, a number, a hash, or a part of another proof."""
+"""Generate tampered proofs by mutating a character, line, number or hash, or mixing in another proof."""
 
 import base64
 from collections.abc import Callable, Iterator
@@ -19,13 +19,13 @@ def _lost(lines: list[str], _other: list[str], chance: Random) -> None:
 
 
 def _twice(lines: list[str], _other: list[str], chance: Random) -> None:
-    at = chance.randrange(len(lines) - 2)  # a signature may stand there twice: it is the same one
+    at = chance.randrange(len(lines) - 2)  # Skip the signature line: duplicating it is valid.
     lines.insert(at, lines[at])
 
 
 def _changed_places(lines: list[str], _other: list[str], chance: Random) -> None:
-    one, two = chance.sample(range(len(lines)), 2)
-    lines[one], lines[two] = lines[two], lines[one]
+    first, second = chance.sample(range(len(lines)), 2)
+    lines[first], lines[second] = lines[second], lines[first]
 
 
 def _from_another(lines: list[str], other: list[str], chance: Random) -> None:
@@ -33,7 +33,7 @@ def _from_another(lines: list[str], other: list[str], chance: Random) -> None:
 
 
 def _bit(lines: list[str], _other: list[str], chance: Random) -> None:
-    """In what a line says in base64, written properly again."""
+    """Flip one bit in a base64 value and re-encode it correctly."""
     at = chance.choice([number for number, line in enumerate(lines) if len(line) >= 44 and line[:1] != "—"])
     word, gap, text = lines[at].rpartition(" ")
     data = bytearray(base64.b64decode(text))
@@ -42,7 +42,7 @@ def _bit(lines: list[str], _other: list[str], chance: Random) -> None:
 
 
 def _number(lines: list[str], _other: list[str], chance: Random) -> None:
-    """The index or the size of the tree."""
+    """Change the index or the tree size."""
     at = chance.choice([number for number, line in enumerate(lines) if line.rpartition(" ")[2].isdigit()])
     word, gap, number = lines[at].rpartition(" ")
     lines[at] = word + gap + str(max(0, int(number) + chance.choice((-2, -1, 1, 2, 256, 1 << 32, 1 << 63))))
@@ -58,12 +58,15 @@ WAYS: tuple[Callable[[list[str], list[str], Random], None], ...] = (
 
 
 def changed_proofs(proof: str, other: str, chance: Random) -> Iterator[str]:
-    """*proof* changed in one way after the other, never twice the same, without end; *other* is another proof."""
+    """Yield distinct mutations of *proof* forever, cycling through `MUTATIONS`.
+
+    *other* is another proof to take lines from.
+    """
     seen = {proof}
     while True:
-        for way in WAYS:
+        for mutate in WAYS:
             lines = proof.split("\n")
-            way(lines, other.split("\n"), chance)
+            mutate(lines, other.split("\n"), chance)
             if (changed := "\n".join(lines)) not in seen:
                 seen.add(changed)
                 yield changed

@@ -1,4 +1,4 @@
-"""A witness on the loopback, by the words of C2SP tlog-witness and tlog-cosignature."""
+"""A fake witness on the loopback interface that follows C2SP tlog-witness and tlog-cosignature."""
 
 import threading
 import time
@@ -14,7 +14,10 @@ from portal.audit.signed_note import NoteError, Verifier, open_checkpoint
 
 
 class Witness:
-    """Begin with ``with``. ``ahead``: seconds by which its clock is; ``instead``: status and body of every answer."""
+    """A witness server, used as a context manager.
+
+    ``ahead`` is its clock offset in seconds. ``instead`` overrides the status and body of every response.
+    """
 
     def __init__(self, log_vkey, name="witness.example/w1", kind=4):
         self.knows, self.name, self.kind = Verifier.parse(log_vkey), name, kind
@@ -30,8 +33,8 @@ class Witness:
         class Answer(BaseHTTPRequestHandler):
             def do_POST(self):
                 assert self.path == "/add-checkpoint"
-                asked = self.rfile.read(int(self.headers["Content-Length"])).decode()
-                status, body = outer.instead or outer.add(asked)
+                submission = self.rfile.read(int(self.headers["Content-Length"])).decode()
+                status, body = outer.instead or outer.add(submission)
                 self.send_response(status)
                 self.end_headers()
                 self.wfile.write(body.encode())
@@ -49,8 +52,8 @@ class Witness:
         self.server.server_close()
 
     def add(self, asked):
-        head, note = asked.split("\n\n", 1)
-        old, *lines = head.split("\n")
+        header, note = asked.split("\n\n", 1)
+        old, *lines = header.split("\n")
         try:
             point = open_checkpoint(note, self.knows)
         except NoteError:

@@ -1,4 +1,4 @@
-"""A mailer that writes into a folder."""
+"""A fixture that configures the mailer to write messages to a folder."""
 
 from pathlib import Path
 
