@@ -133,7 +133,10 @@ def create_app(settings: Settings | None = None) -> Flask:
 
 
 def _open_installation(settings: Settings) -> Installation:
-    """Connect to the database and load the keys. Refuse a database that is behind the last signed checkpoint."""
+    """Connect to the database and load the keys.
+
+    Refuses to start if the database is behind the last signed checkpoint.
+    """
     limits = db.Limits(settings.statement_seconds, settings.lock_seconds, settings.idle_seconds)
     try:
         db.use(db.Database(settings.database_url, limits))
@@ -163,7 +166,7 @@ def _configure(app: Flask, settings: Settings) -> None:
     app.jinja_environment = Templates
     app.config.update(
         SECRET_KEY=settings.secret_key,
-        # Oldest first, as itsdangerous wants them: it signs with the last and takes any.
+        # Oldest first: itsdangerous signs with the last key and accepts any of them.
         SECRET_KEY_FALLBACKS=list(settings.secrets[:0:-1]),
         WTF_CSRF_SECRET_KEY=list(settings.secrets[::-1]),
         SESSION_COOKIE_NAME="__Host-rensho" if settings.secure else "rensho",
@@ -195,7 +198,10 @@ def _init_request_handling(app: Flask) -> None:
 def _add_middleware(
     wsgi_app: WSGIApplication, settings: Settings, measures: Measures | None
 ) -> WSGIApplication:
-    """Wrap *wsgi_app*, innermost first: read transaction, proxy headers, static files, logging and metrics."""
+    """Wrap *wsgi_app* in the middleware stack.
+
+    Innermost first: read transaction, proxy headers, static files, logging and metrics.
+    """
     wsgi_app = partial(_in_one_reading, wsgi_app)
     if settings.trusted_proxies:
         wsgi_app = ProxyFix(wsgi_app, x_for=settings.trusted_proxies, x_proto=1)
@@ -211,12 +217,15 @@ def _add_middleware(
 
 
 def _in_one_reading(app: WSGIApplication, environ: WSGIEnvironment, start: StartResponse) -> Iterable[bytes]:
-    """A page reads in one transaction. A form does not: it may check a password or a file in between."""
+    """Run a GET or HEAD request in a single read transaction.
+
+    Other methods are not wrapped, because they may check a password or a file between transactions.
+    """
     with db.one_page() if environ["REQUEST_METHOD"] in {"GET", "HEAD"} else nullcontext():
         return app(environ, start)
 
 
 def _safety(settings: Settings, headers: Any, _path: str, _url: str) -> None:
-    """The headers of a file: a picture opened by itself is a document, and an SVG may hold a script."""
+    """Add security headers to a static file: an SVG opened directly is a document and can run scripts."""
     for name, value in responses.safety(secure=settings.secure).items():
         headers[name] = value

@@ -1,6 +1,6 @@
-"""Settings, from the environment, checked once at start; a bad one stops the start.
+"""Configuration from environment variables, validated at startup. An invalid setting stops the process.
 
-Every setting is named ``RENSHO_…`` except ``DATABASE_URL`` and ``PORT``, which hosts set themselves.
+Every variable is named ``RENSHO_…`` except ``DATABASE_URL`` and ``PORT``, which hosting platforms set.
 """
 
 from __future__ import annotations
@@ -17,36 +17,41 @@ from zoneinfo import ZoneInfo
 from portal.core.paths import PACKAGE_DIR, get_default_data_dir
 
 ROOT = PACKAGE_DIR.parent
-MEMORY = Path("/dev/shm")  # noqa: S108 - what is made in it is for us alone, which is checked
-SECRET_BEFORE = "secret.before"  # noqa: S105 - a file's name
+MEMORY = Path("/dev/shm")  # noqa: S108 - the directory created in it is checked to be private to this user
+SECRET_BEFORE = "secret.before"  # noqa: S105 - a file name, not a secret
 LOOPBACK = frozenset({"localhost", "127.0.0.1", "::1"})
 MOST_WITNESSES = 14
-"""Readers of a signed note have to take 16 signatures (C2SP signed-note); two may be the log's own."""
+"""Verifiers of a signed note must accept 16 signatures (C2SP signed-note); two may be the log's own."""
 
 
 class BadSetting(SystemExit):
-    """A setting is missing or wrong; the message names it and says what is expected."""
+    """A missing or invalid setting. The message names the variable and the expected value."""
 
 
 @dataclass(frozen=True)
 class Settings:
-    """What the installation is told from outside.
+    """The installation's configuration.
 
-    ``base_url`` is the address people use, without a trailing slash. ``trusted_proxies`` is the
-    number of proxies whose ``X-Forwarded-For`` entry is believed (0: none). ``tsa_urls`` are RFC 3161
-    authorities tried in order. ``mail`` is ``inbox`` (files and a page) or ``smtp://`` / ``smtps://``.
-    ``anchor_urls`` (such authorities) and ``witnesses`` (key and address) attest the log's daily checkpoint.
-    ``secret_also``: another secret whose cookies, forms and kept values are good too.
-    ``private_providers``: companies' identity providers may stand in private networks.
-    The seal's key is in ``seal_p12``, or in the token ``seal_token`` of the PKCS#11 module ``seal_module``
-    under the name ``seal_key``; ``seal_passphrase`` is the file's passphrase or the token's PIN, and
-    ``seal_certificates`` a PEM file with those that the token lacks. ``correction_hours``: how long members
-    may object to a correction of a text that they vote on. ``files_at``: the address of a bucket, with its
-    region and the name and secret of the key to it; empty: files are in ``data_dir``. ``log``: what is
-    written to standard error: ``warnings``, ``lines`` for people (each request and job), or ``json``.
-    ``metrics_token``: who shows it is told the figures for Prometheus; empty: nobody is.
-    ``statement_seconds``, ``lock_seconds``, ``idle_seconds``: when PostgreSQL ends a statement, a wait for a
-    lock, an idle transaction; 0: never.
+    - ``base_url``: the public URL, without a trailing slash.
+    - ``secret_also``: a second secret key, also accepted for cookies, forms and stored values.
+    - ``mail``: ``inbox`` (files, shown on a page), or an ``smtp://`` or ``smtps://`` URL.
+    - ``trusted_proxies``: the number of proxies whose ``X-Forwarded-For`` entry is trusted (0: none).
+    - ``tsa_urls``: RFC 3161 timestamp authorities, tried in order.
+    - ``anchor_urls``, ``witnesses``: the timestamp authorities and the witnesses (key and URL) that attest
+      the log's daily checkpoint.
+    - ``seal_p12``: the file with the seal key. Alternatively, the key is ``seal_key`` in the token
+      ``seal_token`` of the PKCS#11 module ``seal_module``.
+    - ``seal_passphrase``: the file's passphrase or the token's PIN.
+    - ``seal_certificates``: a PEM file with the certificates that the token lacks.
+    - ``files_at``, ``files_region``, ``files_key``, ``files_secret``: the URL, region and credentials of an
+      S3 bucket. If the URL is empty, files are stored in ``data_dir``.
+    - ``private_providers``: allow members' identity providers on private networks.
+    - ``correction_hours``: how long members may object to a correction of the text under vote.
+    - ``log``: the output on standard error: ``warnings``, ``lines`` (one readable line per request and job)
+      or ``json``.
+    - ``metrics_token``: the token required to read the Prometheus metrics; empty disables them.
+    - ``statement_seconds``, ``lock_seconds``, ``idle_seconds``: PostgreSQL's timeouts for statements, lock
+      waits and idle transactions; 0 disables a timeout.
     """
 
     data_dir: Path
@@ -84,27 +89,26 @@ class Settings:
 
     @property
     def secrets(self) -> tuple[str, ...]:
-        """The secret, and the other one that is taken too while it is being changed."""
+        """The current secret key, followed by the second one that is accepted during key rotation."""
         return (self.secret_key, self.secret_also) if self.secret_also else (self.secret_key,)
 
     @property
     def secure(self) -> bool:
-        """Whether the portal is reached over HTTPS."""
+        """Whether the portal is served over HTTPS."""
         return self.base_url.startswith("https://")
 
     @property
     def hosts(self) -> frozenset[str]:
-        """The host names that the portal answers to (without port): that of its address.
+        """The allowed host names, without port: the host of ``base_url``.
 
-        A portal on one's own machine answers to every name of that machine, and to no other: a page of
-        another site that makes its own name lead here (DNS rebinding) is refused.
+        In local development all loopback names are allowed and no others, which prevents DNS rebinding.
         """
         host = urlsplit(self.base_url).hostname or ""
         return LOOPBACK if host in LOOPBACK else frozenset({host})
 
     @property
     def local(self) -> bool:
-        """Whether the portal is on one's own machine and for that machine alone."""
+        """Whether the base URL is a loopback address."""
         return self.hosts == LOOPBACK
 
     @property
@@ -114,9 +118,9 @@ class Settings:
 
     @property
     def shows_inbox(self) -> bool:
-        """Whether a page may show the mail: it is kept as files, and only this machine reaches the portal.
+        """Whether the inbox page is enabled: mail is stored as files and the portal is local only.
 
-        Never behind a proxy: then every caller looks as if it came from this machine.
+        Always False behind a proxy, where every request appears to come from this machine.
         """
         return self.mail == "inbox" and self.is_local_without_proxy
 
@@ -130,14 +134,14 @@ class Settings:
 
     @property
     def passing_dir(self) -> Path:
-        """Files that are there for some days only: given to be read, made to be downloaded."""
+        """The directory of temporary uploads and downloads, which are retained for a few days."""
         return self.data_dir / "passing"
 
     @property
     def metrics_dir(self) -> Path:
-        """Counts of the processes of this machine, in memory where that has a folder.
+        """The directory of this machine's per-process metrics files, in shared memory if available.
 
-        They are written through mapped files, and a disk that is full would end the process at such a write.
+        The files are memory-mapped, so writing to them on a full disk would kill the process.
         """
         name = sha256(str(self.data_dir).encode()).hexdigest()[:16]
         return MEMORY / f"rensho-{os.getuid()}-{name}" if MEMORY.is_dir() else self.data_dir / "metrics"
@@ -148,24 +152,24 @@ class Settings:
 
     @property
     def origin(self) -> str:
-        """The log's origin (C2SP tlog-checkpoint): a schema-less URL, marked when it is a rehearsal."""
+        """The log's origin (C2SP tlog-checkpoint): a URL without a scheme, with a suffix in a rehearsal."""
         host = self.log_origin or urlsplit(self.base_url).netloc + "/log"
         return host + "/rehearsal" if self.rehearsal else host
 
 
 def _secret(env: Mapping[str, str], data_dir: Path) -> str:
-    """The given secret, or one made on the first start and kept beside the keys."""
-    given = env.get("RENSHO_SECRET_KEY")
-    if given is not None:
-        if len(given) < 32:
+    """Return the configured secret key, or one generated on first start and stored with the keys."""
+    secret = env.get("RENSHO_SECRET_KEY")
+    if secret is not None:
+        if len(secret) < 32:
             raise BadSetting("RENSHO_SECRET_KEY has fewer than 32 characters; give a long random one.")
-        return given
+        return secret
     path = data_dir / "keys" / "secret"
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         try:
             handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        except FileExistsError:  # another process of the same start was first
+        except FileExistsError:  # Another process starting at the same time created it first.
             return path.read_text()
         with os.fdopen(handle, "w") as file:
             file.write(os.urandom(32).hex())
@@ -173,12 +177,16 @@ def _secret(env: Mapping[str, str], data_dir: Path) -> str:
 
 
 def _secret_also(env: Mapping[str, str], data_dir: Path) -> str:
-    """The other secret that is taken too: the one that `rensho secret change` put aside, or a given one."""
-    given = _kept_secret(env, "RENSHO_SECRET_KEY_ALSO")
-    if given and len(given) < 32:
+    """Return the second accepted secret key: from the environment, or retired by `rensho secret change`."""
+    secret = _kept_secret(env, "RENSHO_SECRET_KEY_ALSO")
+    if secret and len(secret) < 32:
         raise BadSetting("RENSHO_SECRET_KEY_ALSO has fewer than 32 characters; no secret here ever had.")
-    aside = data_dir / "keys" / SECRET_BEFORE
-    return given or ("RENSHO_SECRET_KEY" not in env and aside.exists() and aside.read_text()) or ""
+    previous_path = data_dir / "keys" / SECRET_BEFORE
+    return (
+        secret
+        or ("RENSHO_SECRET_KEY" not in env and previous_path.exists() and previous_path.read_text())
+        or ""
+    )
 
 
 def _whole(env: Mapping[str, str], name: str, default: int) -> int:
@@ -198,7 +206,7 @@ def _file(env: Mapping[str, str], name: str) -> Path | None:
 
 
 def _kept_secret(env: Mapping[str, str], name: str) -> str:
-    """From the setting *name*, or from the file that *name*_FILE names (a secret of the service manager)."""
+    """Read a secret from the variable *name*, or from the file that *name*_FILE points to."""
     path = _file(env, f"{name}_FILE")
     if path is None:
         return env.get(name, "")
@@ -218,17 +226,22 @@ def _metrics_token(env: Mapping[str, str]) -> str:
 
 
 def _bucket(env: Mapping[str, str]) -> dict[str, str]:
-    """Where files are kept if not in the folder: the settings named ``RENSHO_FILES…``."""
-    at, key, secret = (
+    """Read the S3 storage settings (``RENSHO_FILES…``). Return an empty dict if no bucket is set."""
+    url, key, secret = (
         env.get("RENSHO_FILES", "").rstrip("/"),
         env.get("RENSHO_FILES_KEY", ""),
         _kept_secret(env, "RENSHO_FILES_SECRET"),
     )
-    if not at:
+    if not url:
         return {}
-    parts = urlsplit(at)
-    more = parts.username is not None or parts.query or parts.fragment
-    if parts.scheme not in {"http", "https"} or more or not parts.hostname or not parts.path.strip("/"):
+    parts = urlsplit(url)
+    has_extra_parts = parts.username is not None or parts.query or parts.fragment
+    if (
+        parts.scheme not in {"http", "https"}
+        or has_extra_parts
+        or not parts.hostname
+        or not parts.path.strip("/")
+    ):
         raise BadSetting(
             "RENSHO_FILES must be the address of a bucket, like https://s3.example/bucket or "
             "https://s3.example/bucket/folder, without user name and password."
@@ -238,7 +251,7 @@ def _bucket(env: Mapping[str, str]) -> dict[str, str]:
             "RENSHO_FILES names a bucket; give RENSHO_FILES_KEY and RENSHO_FILES_SECRET (or its file) too."
         )
     region = env.get("RENSHO_FILES_REGION", "us-east-1")
-    return {"files_at": at, "files_region": region, "files_key": key, "files_secret": secret}
+    return {"files_at": url, "files_region": region, "files_key": key, "files_secret": secret}
 
 
 def _is_address(url: str) -> bool:
@@ -254,20 +267,20 @@ def _authorities(env: Mapping[str, str], name: str) -> tuple[str, ...]:
 
 
 def _witnesses(env: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    words = env.get("RENSHO_LOG_WITNESSES", "").split()
-    if len(words) % 2 or len(words) > 2 * MOST_WITNESSES or not all(map(_is_address, words[1::2])):
+    tokens = env.get("RENSHO_LOG_WITNESSES", "").split()
+    if len(tokens) % 2 or len(tokens) > 2 * MOST_WITNESSES or not all(map(_is_address, tokens[1::2])):
         raise BadSetting(
             f"RENSHO_LOG_WITNESSES must name up to {MOST_WITNESSES} witnesses, each by its key, a space and "
             "its address: witness.example+1a2b3c4d+BA… https://witness.example"
         )
-    return tuple(zip(words[::2], words[1::2], strict=True))
+    return tuple(zip(tokens[::2], tokens[1::2], strict=True))
 
 
-def _one_of(env: Mapping[str, str], name: str, words: tuple[str, ...]) -> str:
-    """One of *words*; the first where nothing is set."""
-    text = env.get(name, words[0])
-    if text not in words:
-        raise BadSetting(f"{name} is “{text}”; it must be one of: {', '.join(words)}.")
+def _one_of(env: Mapping[str, str], name: str, choices: tuple[str, ...]) -> str:
+    """Read a variable that must be one of *choices*. The first choice is the default."""
+    text = env.get(name, choices[0])
+    if text not in choices:
+        raise BadSetting(f"{name} is “{text}”; it must be one of: {', '.join(choices)}.")
     return text
 
 
@@ -279,9 +292,9 @@ def _flag(env: Mapping[str, str], name: str) -> bool:
 
 
 def from_environment(env: Mapping[str, str] | None = None) -> Settings:
-    """The settings of *env* (default: the process's environment).
+    """Load the settings from *env*, by default the process environment.
 
-    Raises `BadSetting` with a sentence that names the variable.
+    Raises `InvalidSettingError` with a message that names the variable.
     """
     env = os.environ if env is None else env
     data_dir = Path(env.get("RENSHO_DATA", get_default_data_dir())).resolve()

@@ -50,7 +50,7 @@ def create_hooks(installation: Installation) -> Hooks:
 
 
 def load_user(token: str) -> SignedIn | None:
-    """The person behind a session's token, with the seat acted from; None sends to sign-in."""
+    """Return the user and active seat for a session token, or None if the user must sign in."""
 
     def load(session: Any, act: Any) -> SignedIn | None:
         view = identity.load_session(session, token, act.at, touch=not is_by_itself())
@@ -82,51 +82,51 @@ def load_user(token: str) -> SignedIn | None:
 
 
 def _read_association() -> None:
-    """What every page needs of the association, asked for once a request."""
+    """Load the association's names, contact and calendar into ``g``, once per request."""
     if "association_names" not in g:
-        found = db.read(members.find_association, system_actor(datetime.now(UTC)))
-        g.association_names = dict(found.names) if found else {}
-        g.association_contact = found.contact if found else ""
-        g.association_calendar = found.calendar if found else "western"
+        association = db.read(members.find_association, system_actor(datetime.now(UTC)))
+        g.association_names = dict(association.names) if association else {}
+        g.association_contact = association.contact if association else ""
+        g.association_calendar = association.calendar if association else "western"
 
 
 def get_association_context() -> dict[str, Any]:
-    """The association's names for the head of every page, and where it is written to."""
+    """Return the template context with the association's names and contact details."""
     _read_association()
     return {"association_names": g.association_names, "association_contact": g.association_contact}
 
 
 def get_default_calendar() -> str:
-    """How Japanese dates are counted for whoever did not choose."""
+    """Return the calendar used for Japanese dates when the user has not chosen one."""
     _read_association()
     return str(g.association_calendar)
 
 
 def save_language(act: Actor, language: str) -> None:
-    """The language that a signed-in person has just chosen, from now on for mail too."""
+    """Save the signed-in user's language, which also applies to their email."""
     db.run(identity.choose_language, act, language=language)
 
 
 def verify_step_up(
     token: str, permission: Permission, about: str, given: Mapping[str, str], act: Actor
 ) -> tuple[StepUpProof, str]:
-    """Check what was given for one act: the proof, and the session's new token."""
+    """Verify step-up credentials for one action. Return the proof and the session's new token."""
     proof, entered = identity.prove(token, permission, about, identity.Answer(**given), act)
     return proof, entered.token
 
 
 def find_recent_step_up(token: str, permission: Permission, about: str, act: Actor) -> StepUpProof | None:
-    """The proof that was given for just this act before, while it is fresh."""
+    """Return the unexpired step-up proof for exactly this action, if there is one."""
     return db.read(identity.standing_proof, act, token=token, permission=permission, about=about)
 
 
 def list_step_up_factors(token: str, permission: Permission, act: Actor) -> frozenset[FactorKind]:
-    """With which factors the person of this session can prove an act."""
+    """Return the factors that the session's user can use for step-up authentication."""
     return db.read(identity.ways, act, token=token, permission=permission)
 
 
 def needs_second_factor(person_id: str) -> bool:
-    """Whether a person has to keep a second factor, for any seat's role or because everybody has to."""
+    """Return True if a role of any of the user's seats, or the association, requires a second factor."""
 
     def find(session: Session, act: Actor) -> bool:
         seats = members.seats_of(session, person_id)
@@ -139,18 +139,21 @@ def needs_second_factor(person_id: str) -> bool:
 
 
 def find_seat_names(seat_id: str, person_id: str) -> tuple[bool, Mapping[str, str] | None]:
-    """Whether the seat, live or ended, is this person's, and the names of its member (None: association)."""
+    """Return whether the seat (active or ended) belongs to the user, and its member's names.
+
+    The names are None for one of the association's own seats, and for a seat that is not the user's.
+    """
     try:
-        found = db.read(lambda session, _act: members.seat(session, seat_id), system_actor(datetime.now(UTC)))
+        seat = db.read(lambda session, _act: members.seat(session, seat_id), system_actor(datetime.now(UTC)))
     except NotFound:
         return False, None
-    return (True, found.member_names) if found.person_id == person_id else (False, None)
+    return (True, seat.member_names) if seat.person_id == person_id else (False, None)
 
 
 def resume_seat(act: Actor, session_id: str, seat_id: str) -> str | None:
-    """Let a new session act from the seat that the person acted from before, if it is still theirs.
+    """Select the user's previous seat in a new session.
 
-    The session's new token; None where the seat is not theirs (any more).
+    Return the session's new token, or None if the seat does not belong to the user (any longer).
     """
     with suppress(NotFound, Forbidden):
         return db.run(members.choose_seat, act, session_id=session_id, seat_id=seat_id).token
@@ -158,18 +161,18 @@ def resume_seat(act: Actor, session_id: str, seat_id: str) -> str | None:
 
 
 def get_token_state(token: str) -> str:
-    """What a token in a cookie is worth: `live`, `superseded` by a newer one, or `dead`."""
-    db.look_again()  # another tab may have replaced it while this page was made
+    """Return the state of a session token: ``live``, ``superseded`` by a newer one, or ``dead``."""
+    db.look_again()  # Another tab may have replaced the token while this page was being rendered.
     return db.read(identity.token_state, system_actor(datetime.now(UTC)), token=token).value
 
 
 def can_see(act: Actor, parts: Mapping[str, Any]) -> bool:
-    """Whether the act could look at everything that an address names."""
+    """Return True if the actor may view every object that the URL arguments *parts* refer to."""
     return db.read(visibility.sees, act, parts=parts)
 
 
 def describe_seal(house: Installation, at: datetime) -> SealFacts:
-    """What a vote has to know of the key that will seal its letter."""
+    """Return the seal key's expiry and any problem with it at *at*, for a round's readiness checks."""
     return SealFacts(house.sealer.not_after, house.sealer.problem(at))
 
 
@@ -179,7 +182,7 @@ def create_mailer(house: Installation) -> mailer.Mailer:
 
 
 def _get_recipient_preferences(email: str) -> mailer.Reader:
-    """How whoever has this address reads dates: by their own choice, else by the association's."""
+    """Return the recipient's time zone and calendar. The calendar defaults to the association's."""
 
     def find(session: Session, act: Actor) -> mailer.Reader:
         person = identity.find_person(session, email)
