@@ -1,1 +1,1 @@
-"""The edge between HTTP and use cases: acts from requests, pages from refusals, the frame around pages."""
+"""The HTTP layer shared by all features: access control, forms, error pages and page layout."""

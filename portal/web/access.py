@@ -1,4 +1,4 @@
-"""From a request to an act: who is signed in, what a route demands, forms that lose nothing."""
+"""Access control: route decorators, and the authentication and validation checks before each request."""
 
 from __future__ import annotations
 
@@ -31,20 +31,20 @@ from portal.web.hooks import get_hooks
 View = TypeVar("View", bound=Callable[..., ResponseReturnValue])
 PUBLIC = "public"
 PROBES = frozenset({"healthz", "readyz", "metrics"})
-"""Asked by machines beside the portal, each node by its own address and not by the portal's name."""
+"""Monitoring endpoints. They are exempt from the Host check because probes address each node directly."""
 
 
 def route(
     bp: Blueprint, rule: str, permission: Permission, methods: Sequence[str] = ("GET",)
 ) -> Callable[[View], View]:
-    """A page or act that needs a seat with *permission* (DESIGN §6.4); `check_access` enforces it."""
+    """Register a view that requires a seat with *permission*. `check_access` enforces it."""
     return _declared(bp, rule, permission, methods)
 
 
 def public(
     bp: Blueprint, rule: str, methods: Sequence[str] = ("GET",), *, most_bytes: int | None = None
 ) -> Callable[[View], View]:
-    """A page for anyone, signed in or not; *most_bytes* may be sent to it, if less than to others."""
+    """Register a view that requires no sign-in. *most_bytes* lowers its request body size limit."""
     return _declared(bp, rule, PUBLIC, methods, most_bytes)
 
 
@@ -56,8 +56,8 @@ def _declared(
     most_bytes: int | None = None,
 ) -> Callable[[View], View]:
     def register(view: View) -> View:
-        view.access = access  # type: ignore[attr-defined]  # read by check_access and by the tests of the whole
-        view.most_bytes = most_bytes  # type: ignore[attr-defined]  # read by refuse_nonsense, before the body
+        view.access = access  # type: ignore[attr-defined]  # read by check_access and the application-wide tests
+        view.most_bytes = most_bytes  # type: ignore[attr-defined]  # read by reject_malformed_request
         bp.add_url_rule(rule, endpoint=view.__name__.rstrip("_"), view_func=view, methods=list(methods))
         return view
 
@@ -65,7 +65,7 @@ def _declared(
 
 
 def access_of(endpoint: str) -> Permission | str | None:
-    """What the endpoint declares: a permission, ``public``, or None where nothing is declared."""
+    """Return the endpoint's declared access: a permission, ``public``, or None if it declares nothing."""
     if endpoint == "static":
         return PUBLIC
     view = current_app.view_functions.get(endpoint)
@@ -73,9 +73,9 @@ def access_of(endpoint: str) -> Permission | str | None:
 
 
 def check_access() -> ResponseReturnValue | None:
-    """Before every request: the route's declaration is kept; an undeclared route is closed."""
+    """Enforce the route's declared access before each request. A route that declares none is denied."""
     if request.endpoint is None:
-        return None  # 404 or 405, answered by Flask
+        return None  # Flask responds with 404 or 405.
     access = access_of(request.endpoint)
     if access == PUBLIC:
         return None
@@ -91,7 +91,7 @@ def check_access() -> ResponseReturnValue | None:
 
 
 def _check_seat(permission: Permission) -> ResponseReturnValue | None:
-    """A seat is chosen, two factors were given where it needs them, and its roles allow it."""
+    """Require a selected seat, a second factor if the seat needs one, and a role with *permission*."""
     _same_seat()
     if signed_in().seat_id is None:
         return redirect(url_for("members.seats", next=request.full_path.rstrip("?")), 303)
@@ -105,17 +105,18 @@ def _check_seat(permission: Permission) -> ResponseReturnValue | None:
 
 
 def _is_superseded() -> bool:
-    """Whether the request came with a token that another tab of the browser has just replaced."""
+    """Return True if another browser tab has just replaced the request's session token."""
     token = session.get("_user_id")
     return token is not None and get_hooks().get_token_state(token) == "superseded"
 
 
 def _meanwhile() -> ResponseReturnValue:
-    """The answer to a request that was under way while the session got another token.
+    """Respond to a request that was in flight while the session token was rotated.
 
-    It shows and does nothing: a copied cookie may be what asks. But it does not throw the browser out
-    either, in which the newer token is by now. A part that fetches itself stays as it is; a page is loaded
-    by way of the sign-in page, which leads on who is signed in. Raises `StaleDataError` for a form.
+    The request may come from a stolen cookie, so nothing is shown or changed. The browser is not signed out
+    either, since it may hold the new token by now. An htmx request leaves its fragment unchanged; a page is
+    redirected through the sign-in page, which forwards signed-in users. Raises `StaleDataError` for a form
+    submission.
     """
     if request.method not in SAFE_METHODS:
         raise StaleDataError(
@@ -127,38 +128,38 @@ def _meanwhile() -> ResponseReturnValue:
 
 
 def _refusal() -> PortalError:
-    """For who lacks the role: that they may not; of a thing that is not theirs to see, that there is none."""
+    """Return `Forbidden`, or `NotFound` if the actor may not know that the object exists."""
     act = current_actor()
     return Forbidden() if act.is_staff or get_hooks().can_see(act, request.view_args or {}) else NotFound()
 
 
 def _same_seat() -> None:
-    """A form is sent for whom its page was opened for, and for nobody else.
+    """Raise `StaleDataError` unless the form was opened under the currently selected seat.
 
-    All tabs of a browser share one session, and with it one seat: without this, choosing another seat in
-    one tab would let the form of another tab act for the other company. Raises `StaleDataError`.
+    All tabs of a browser share one session and therefore one seat. Without this check, switching seats in one
+    tab would make a form in another tab act for the wrong company.
     """
     if request.method in SAFE_METHODS:
         return
-    who, shown = signed_in(), request.form.get(SEAT_FIELD)
-    if who.seat_id is None:
+    user, form_seat_id = signed_in(), request.form.get(SEAT_FIELD)
+    if user.seat_id is None:
         raise StaleDataError(
             msg("Choose first for whom you act; the seat you acted from has ended, or none is chosen yet.")
         )
-    if shown is not None and shown != who.seat_id:
-        now, then = seat_words(who.member_names, who.seat_id), _words_of(shown)
+    if form_seat_id is not None and form_seat_id != user.seat_id:
+        current_label, form_label = seat_words(user.member_names, user.seat_id), _words_of(form_seat_id)
         raise StaleDataError(
             msg(
                 "You now act for %(now)s in this browser; this page was opened for %(then)s. "
                 "Nothing was done. Choose for whom you want to act, then load the page again.",
-                now=now,
-                then=then,
+                now=current_label,
+                then=form_label,
             )
         )
 
 
 def seat_words(names: Mapping[str, str] | None, seat_id: str | None) -> LazyMessage | str:
-    """For whom a seat acts, as a part of a sentence."""
+    """Return the name of the party that a seat acts for, for use inside a message."""
     if seat_id is None:
         return msg("nobody")
     if not names:
@@ -167,25 +168,27 @@ def seat_words(names: Mapping[str, str] | None, seat_id: str | None) -> LazyMess
 
 
 def _words_of(seat_id: str) -> LazyMessage | str:
-    """For whom the seat shown on the page acts; only of the person's own seats, live or ended."""
-    own, names = get_hooks().find_seat_names(seat_id, signed_in().person_id) if seat_id else (False, None)
-    return seat_words(names, seat_id) if own else msg("somebody else")
+    """Describe the seat that a form was opened under, naming only the user's own (active or ended) seats."""
+    is_own_seat, names = (
+        get_hooks().find_seat_names(seat_id, signed_in().person_id) if seat_id else (False, None)
+    )
+    return seat_words(names, seat_id) if is_own_seat else msg("somebody else")
 
 
 def read_head_as_get() -> None:
-    """Before everything else: a HEAD is handled as its GET, so that no view has to know of it.
+    """Treat HEAD as GET, so that views need not handle it. Must run before the access checks.
 
-    The server still sends no body: it looks at the request as it came.
+    The server still omits the body, because it uses the original request method.
     """
     if request.method == "HEAD":
         request.method = "GET"
 
 
 def refuse_nonsense() -> None:
-    """Before everything else: what no page of ours sends is refused before anything reads it.
+    """Reject requests that none of the portal's pages would send, before anything else reads them.
 
-    Another host name than the portal's own; more bytes than the route takes; NUL, which no database
-    keeps; whole numbers in an address that no database counts to.
+    This covers an unknown Host header, a body over the route's size limit, NUL characters (which the database
+    cannot store) and integers in the URL that exceed 64 bits.
     """
     settings: Settings = current_app.extensions["rensho-settings"]
     if request.endpoint not in PROBES and _host() not in settings.hosts:
@@ -193,17 +196,17 @@ def refuse_nonsense() -> None:
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound
     view = current_app.view_functions.get(request.endpoint or "")
-    if (most := getattr(view, "most_bytes", None)) is not None:
-        request.max_content_length = most
-    texts = [request.path, *request.args, *(text for many in request.args.listvalues() for text in many)]
+    if (max_bytes := getattr(view, "most_bytes", None)) is not None:
+        request.max_content_length = max_bytes
+    texts = [request.path, *request.args, *(text for values in request.args.listvalues() for text in values)]
     if request.method not in SAFE_METHODS and not any("\x00" in text for text in texts):
-        texts += [*request.form, *(text for many in request.form.listvalues() for text in many)]
+        texts += [*request.form, *(text for values in request.form.listvalues() for text in values)]
     if any("\x00" in text for text in texts):
         raise BadRequest
 
 
 def _host() -> str:
-    """The name in the request's Host header, without port, in small letters; empty if it is none."""
+    """Return the Host header's name in lowercase and without port, or an empty string if it is invalid."""
     try:
         return urlsplit(f"//{request.host}").hostname or ""
     except ValueError:

@@ -1,8 +1,7 @@
-"""The style sheet and the script of all pages: one file each, put together from static/ at the start.
+"""Bundle the CSS and JavaScript in static/ into one file each at startup, and serve them.
 
-Their addresses hold a digest of their bytes, so that browsers keep them for good; a page is then one
-request itself, one each for style, script and mark. Nothing is translated or rewritten on the way: comments
-and unused design tokens are left out, that is all, so that what is debugged is what was written.
+The URLs contain a content hash, so browsers can cache the bundles indefinitely. Nothing is transpiled or
+rewritten, which keeps the code debuggable; only CSS comments and unused design tokens are removed.
 """
 
 from __future__ import annotations
@@ -33,7 +32,7 @@ _USE: Final = re.compile(r"var\((--[\w-]+)")
 
 @dataclass(frozen=True)
 class Asset:
-    """A file as it is sent: its address's last part, its bytes, the same compressed (RFC 1952)."""
+    """A bundle: its file name, media type and content, both plain and gzip-compressed (RFC 1952)."""
 
     name: str
     mimetype: str
@@ -42,29 +41,29 @@ class Asset:
 
 
 def style_sheet(static: Path) -> str:
-    """The design tokens that are used, then ``css/*.css`` in the order of their names."""
-    own = "\n".join(path.read_text("utf-8") for path in sorted((static / "css").glob("*.css")))
-    own = _COMMENT.sub("", own)
+    """Concatenate the design tokens in use and ``css/*.css``, in file name order."""
+    css = "\n".join(path.read_text("utf-8") for path in sorted((static / "css").glob("*.css")))
+    css = _COMMENT.sub("", css)
     tokens = dict(_TOKEN.findall((static / TOKENS).read_text("utf-8")))
     used: dict[str, str] = {}
-    waiting = _USE.findall(own)
-    while waiting:
-        name = waiting.pop()
+    pending = _USE.findall(css)
+    while pending:
+        name = pending.pop()
         if name in tokens and name not in used:
             used[name] = tokens[name]
-            waiting.extend(_USE.findall(tokens[name]))
-    head = "".join(f"{name}:{value};" for name, value in sorted(used.items()))
-    return f":root{{{head}}}\n{own}"
+            pending.extend(_USE.findall(tokens[name]))
+    declarations = "".join(f"{name}:{value};" for name, value in sorted(used.items()))
+    return f":root{{{declarations}}}\n{css}"
 
 
 def script(static: Path) -> str:
-    """htmx, then ``js/*.js`` in the order of their names, each in a scope of its own."""
-    own = (path.read_text("utf-8") for path in sorted((static / "js").glob("*.js")))
-    return "\n".join([(static / HTMX).read_text("utf-8"), *(f"(() => {{\n{text}}})();" for text in own)])
+    """Concatenate htmx and ``js/*.js``, in file name order and each in its own scope."""
+    sources = (path.read_text("utf-8") for path in sorted((static / "js").glob("*.js")))
+    return "\n".join([(static / HTMX).read_text("utf-8"), *(f"(() => {{\n{text}}})();" for text in sources)])
 
 
 def make(stem: str, kind: str, text: str) -> Asset:
-    """The asset of *text*; its name holds the first 80 bits of its SHA-256."""
+    """Create an asset from *text*. Its name includes the first 80 bits of the content's SHA-256."""
     body = text.encode()
     mimetype = {"css": "text/css", "js": "text/javascript"}[kind]
     name = f"{stem}-{sha256(body).hexdigest()[:20]}.{kind}"
@@ -73,11 +72,14 @@ def make(stem: str, kind: str, text: str) -> Asset:
 
 @public(bp, "/assets/<name>")
 def file(name: str) -> ResponseReturnValue:
-    """One of the two files, compressed where the browser takes that."""
-    ours: dict[str, Asset] = current_app.extensions["rensho-assets"]
-    asset, is_ours = ours.get(name), name in ours
-    if not is_ours and _VERSION.fullmatch(name):  # of a node that runs another version: better than none
-        asset = next(one for one in ours.values() if one.name.endswith(name.rpartition(".")[2]))
+    """Serve a bundle, compressed if the client accepts gzip."""
+    assets: dict[str, Asset] = current_app.extensions["rensho-assets"]
+    asset, is_current = assets.get(name), name in assets
+    # The page came from a node with another version; ours is better than none.
+    if not is_current and _VERSION.fullmatch(name):
+        asset = next(
+            candidate for candidate in assets.values() if candidate.name.endswith(name.rpartition(".")[2])
+        )
     if asset is None:
         raise NotFound
     compressed = bool(request.accept_encodings.quality("gzip"))
@@ -85,16 +87,16 @@ def file(name: str) -> ResponseReturnValue:
     if compressed:
         response.headers["Content-Encoding"] = "gzip"
     response.headers["Vary"] = "Accept-Encoding"
-    response.headers["Cache-Control"] = "public, max-age=31536000, immutable" if is_ours else "no-store"
+    response.headers["Cache-Control"] = "public, max-age=31536000, immutable" if is_current else "no-store"
     return response
 
 
 def init(app: Flask) -> None:
-    """Put the files together and give templates ``style_address()`` and ``script_address()``."""
+    """Build the bundles and register the template globals ``style_address()`` and ``script_address()``."""
     static = Path(str(app.static_folder))
     style = make("rensho", "css", style_sheet(static))
     code = make("rensho", "js", script(static))
-    app.extensions["rensho-assets"] = {one.name: one for one in (style, code)}
+    app.extensions["rensho-assets"] = {asset.name: asset for asset in (style, code)}
     app.register_blueprint(bp)
     app.jinja_env.globals.update(
         style_address=lambda: url_for("assets.file", name=style.name),

@@ -23,7 +23,7 @@ ID_IN_ENVIRON = "rensho.request_id"
 
 
 class SignInNeeded(PortalError):
-    """A form was sent by somebody who is no longer signed in; answered with a page that keeps the input."""
+    """A form was submitted after the session ended. The error page preserves the input."""
 
     status = 401
     code = "sign-in-needed"
@@ -33,7 +33,7 @@ class SignInNeeded(PortalError):
 
 
 class SecondFactorNeeded(PortalError):
-    """A form was sent in a session that was begun with one factor, where two are needed."""
+    """A form that requires two factors was submitted in a single-factor session."""
 
     status = 403
     code = "second-factor-needed"
@@ -44,7 +44,7 @@ class SecondFactorNeeded(PortalError):
 
 @dataclass
 class SignedIn(UserMixin):  # type: ignore[misc]  # flask-login ships no types
-    """The person behind the request, as loaded from the session table once a request."""
+    """The signed-in user, loaded from the session table once per request."""
 
     token: str
     session_id: str
@@ -66,46 +66,48 @@ class SignedIn(UserMixin):  # type: ignore[misc]  # flask-login ships no types
 
     @property
     def is_strong(self) -> bool:
-        """Whether this sign-in was one with two factors."""
+        """Whether the session was authenticated with a second factor."""
         return any(factor.kind in SECOND_FACTORS for factor in self.factors)
 
     @property
     def lacks_factor(self) -> bool:
-        """Whether the seat's roles, or the association, ask for a second factor that this sign-in lacks."""
-        wanted = bool(self.roles & STRONG_ROLES) or (self.two_factors_for_all and self.seat_id is not None)
-        return wanted and not self.is_strong
+        """Whether the seat's roles or the association require a second factor that the session lacks."""
+        is_required = bool(self.roles & STRONG_ROLES) or (
+            self.two_factors_for_all and self.seat_id is not None
+        )
+        return is_required and not self.is_strong
 
     def get_id(self) -> str:
-        """Flask-Login keeps this in the cookie: our session's token, so that a session can be revoked."""
+        """Return the session token. Flask-Login stores it in the cookie, so sessions can be revoked."""
         return self.token
 
 
 def is_by_itself() -> bool:
-    """Whether the page fetches a part of itself, as it does while it is open: no sign of a person.
+    """Return True for automatic refreshes, which must not extend the idle timeout.
 
-    A program may leave the header out or put it in: it can make its own session end earlier, and no later.
+    A client can omit or forge the header, but can only shorten its own session by doing so.
     """
     return request.headers.get("Rensho-Look") == "live"
 
 
 def signed_in() -> SignedIn:
-    """The signed-in person; only on routes that are not public."""
-    # Itself, not a proxy, of which each look asks the request anew.
-    return cast("SignedIn", current_user._get_current_object())  # noqa: SLF001 - werkzeug's documented way
+    """Return the signed-in user. Use only on routes that require sign-in."""
+    # Unwrap the proxy, which would otherwise be resolved on every attribute access.
+    return cast("SignedIn", current_user._get_current_object())  # noqa: SLF001 - Werkzeug's documented way
 
 
 def language() -> str:
-    """The language this page is shown in, as a BCP 47 tag."""
+    """Return the page's language as a BCP 47 tag."""
     if not has_app_context():
         return SOURCE
-    known: dict[str, str] = g.__dict__  # asked some hundred times for a page
-    if "language" not in known:
-        known["language"] = str(get_locale() or SOURCE).replace("_", "-")
-    return known["language"]
+    request_globals: dict[str, str] = g.__dict__  # Fast path: this is called hundreds of times per page.
+    if "language" not in request_globals:
+        request_globals["language"] = str(get_locale() or SOURCE).replace("_", "-")
+    return request_globals["language"]
 
 
 def forget_language() -> None:
-    """The reader is another from here on: language and dates are chosen anew."""
+    """Clear the cached language and date style after the user has changed."""
     refresh()
     g.pop("language", None)
     g.pop("date_style", None)
@@ -113,7 +115,7 @@ def forget_language() -> None:
 
 @contextmanager
 def speaking(tag: str) -> Iterator[None]:
-    """Within, the page's language is this one, whoever asks."""
+    """Override the page's language with *tag* inside the ``with`` block."""
     before, g.language = language(), tag
     try:
         with force_locale(tag.replace("-", "_")):
@@ -123,34 +125,34 @@ def speaking(tag: str) -> Iterator[None]:
 
 
 def current_actor() -> Actor:
-    """The act of this request: who, for whom, when, from where. For strangers one without any role."""
-    who = signed_in() if current_user.is_authenticated else None
+    """Return the actor of the current request. An anonymous user has no roles."""
+    user = signed_in() if current_user.is_authenticated else None
     return Actor(
         at=datetime.now(UTC),
-        person_id=who.person_id if who else None,
-        person_name=who.person_name if who else "",
-        member_id=who.member_id if who else None,
-        # On public pages too, nobody is more than a stranger before the second factor is given.
-        roles=who.roles if who and not who.lacks_factor else frozenset(),
+        person_id=user.person_id if user else None,
+        person_name=user.person_name if user else "",
+        member_id=user.member_id if user else None,
+        # Until the second factor is given, the user has no roles, even on public pages.
+        roles=user.roles if user and not user.lacks_factor else frozenset(),
         language=language(),
         address=request.remote_addr,
         user_agent=(request.user_agent.string or "")[:300] or None,
         request_id=request_id(),
-        authority=who.authority if who else "",
-        factors=who.factors if who else (),
+        authority=user.authority if user else "",
+        factors=user.factors if user else (),
     )
 
 
 def request_id() -> str:
-    """The id of this request, the same in every log line, job and mail that it causes."""
+    """Return the request id, which is shared by every log record, job and email that the request causes."""
     if "request_id" not in g:
         g.request_id = request.environ.get(ID_IN_ENVIRON) or new_id()
     return cast("str", g.request_id)
 
 
 def keep_token(token: str) -> None:
-    """Let this browser go on with another token of its session."""
-    # Not the proxy itself: Flask-Login would then ask it for itself without end.
-    who = signed_in()
-    who.token = token
-    login_user(who)
+    """Store a rotated session token in the browser's cookie."""
+    # Pass the real object: the proxy would make Flask-Login recurse forever.
+    user = signed_in()
+    user.token = token
+    login_user(user)

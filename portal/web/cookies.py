@@ -1,10 +1,10 @@
-"""The cookie of a browser, which is written with a page and must not undo what another tab has just done.
+"""The session cookie, protected against a race condition between browser tabs.
 
-A session's token changes at each step-up and each choice of a seat. A page that another tab was loading
-at that moment came with the token before; had it anything to write into the cookie (a message that was
-shown, a form's token), it would put the old token back, and the browser would be signed out. So before the
-cookie is written, the token that the request came with is looked up: if another has replaced it, the
-cookie is left alone. The old token itself opens nothing: there is no time in which both are good.
+The session token is rotated at every step-up authentication and seat change. A page that another tab is
+loading at that moment still carries the old token. If that request modified the cookie (a flashed message, a
+CSRF token), it would restore the old token and sign the browser out. The token is therefore looked up before
+the cookie is written, and the cookie is left unchanged if the token has been superseded. There is no grace
+period: the old token grants no access.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from portal.web.hooks import get_hooks
 
 log = logging.getLogger(__name__)
 
-_TOKEN = "_user_id"  # noqa: S105 - where Flask-Login keeps it
+_TOKEN = "_user_id"  # noqa: S105 - Flask-Login's session key
 
 
 class SessionCookie(SecureCookieSessionInterface):
-    """Flask's signed cookie, written only where that undoes nothing."""
+    """Flask's signed session cookie, written only if that cannot restore a superseded token."""
 
     def open_session(self, app: Flask, request: Request) -> Any:
-        """The session, which knows with which token it came."""
+        """Open the session and record the token that it arrived with."""
         session = super().open_session(app, request)
         if session is not None:
-            session.came_with = session.get(_TOKEN)  # type: ignore[attr-defined]  # ours, for save_session
+            session.came_with = session.get(_TOKEN)  # type: ignore[attr-defined]  # read by save_session
         return session
 
     def save_session(self, app: Flask, session: SessionMixin, response: Response) -> None:
-        """Write the cookie, if it was changed and is still this browser's to write."""
+        """Write the cookie, unless its token is superseded or cannot be checked. Remove a dead token."""
         token = session.get(_TOKEN)
         if session.modified and token is not None and token == getattr(session, "came_with", None):
             state = _state_of(token)
@@ -47,10 +47,10 @@ class SessionCookie(SecureCookieSessionInterface):
 
 
 def _state_of(token: str) -> str:
-    """What the database says of *token*; ``unknown`` where it says nothing.
+    """Return the state of *token*, or ``unknown`` if the database query fails.
 
-    By now the request is carried out. A message that is lost is better than an error page, which says that
-    nothing was changed.
+    The request has already been processed, so losing a flashed message is better than an error page that
+    claims nothing was changed.
     """
     try:
         return get_hooks().get_token_state(token)

@@ -1,7 +1,8 @@
-"""Forms as they come over the line, read so that no form keeps a server busy.
+"""Parse URL-encoded forms with limits that prevent denial of service.
 
-Werkzeug limits forms with files. One without (``application/x-www-form-urlencoded``) may be as large as any
-file (64 MB), and its reader turns ``%XX`` back one by one: 8 MB took 2.7 s of a processor, from anybody.
+Werkzeug's limits cover multipart forms. An ``application/x-www-form-urlencoded`` body may be as large as an
+upload (64 MB), and Werkzeug decodes its ``%XX`` escapes one by one, which costs seconds of CPU time for an
+anonymous request of 8 MB.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ _SHORT: Final = 100_000
 
 
 class _Parser(FormDataParser):
-    """As Werkzeug's, but for forms without files."""
+    """Werkzeug's form parser, with faster and limited parsing of URL-encoded forms."""
 
     def parse(
         self,
@@ -32,29 +33,33 @@ class _Parser(FormDataParser):
         content_length: int | None,
         options: dict[str, str] | None = None,
     ) -> Any:
-        """The stream, the fields and the files. Raises `RequestEntityTooLarge`, `BadRequest`."""
+        """Return the stream, the fields and the files. Raises `RequestEntityTooLarge` or `BadRequest`."""
         if mimetype != _ENCODED:
             rest, form, files = super().parse(stream, mimetype, content_length, options)
-            if not all(isinstance(name, str) for name in (*form, *files)):  # RFC 7578 §4.2: each part has one
+            # RFC 7578 §4.2: every part has a name.
+            if not all(isinstance(name, str) for name in (*form, *files)):
                 raise BadRequest
             return rest, form, files
-        most = self.max_form_memory_size
-        if most is not None and (content_length or 0) > 3 * most:  # each byte may be written as three
+        max_bytes = self.max_form_memory_size
+        if (
+            max_bytes is not None and (content_length or 0) > 3 * max_bytes
+        ):  # Percent-encoding can triple the size.
             raise RequestEntityTooLarge
-        return stream, self.cls(fields(stream.read(), most)), self.cls()
+        return stream, self.cls(fields(stream.read(), max_bytes)), self.cls()
 
 
 class SentRequest(Request):
-    """A request whose forms are read so."""
+    """A request that parses forms with `_LimitedFormParser`."""
 
     form_data_parser_class = _Parser
 
 
 def fields(data: bytes, most_bytes: int | None = None) -> Iterator[tuple[str, str]]:
-    """Names and values of an encoded form (WHATWG URL §5.1), which together have at most *most_bytes*.
+    """Yield the names and values of a URL-encoded form (WHATWG URL §5.1).
 
-    Raises `RequestEntityTooLarge`, also for more than `MOST_FIELDS`, and `BadRequest` for a long form that no
-    browser wrote: they write a lone % as %25.
+    Raises `RequestEntityTooLarge` for more than *most_bytes* of decoded data or more than `MAX_FORM_FIELDS`
+    fields. Raises `BadRequest` for a long form with a stray ``%``, which a browser would have encoded as
+    ``%25``.
     """
     if data.count(b"&") >= MOST_FIELDS or (most_bytes is not None and len(data) > 3 * most_bytes):
         raise RequestEntityTooLarge
@@ -71,9 +76,10 @@ def fields(data: bytes, most_bytes: int | None = None) -> Iterator[tuple[str, st
 
 
 def _decoded(text: bytes) -> bytes:
-    """*text* with its ``%XX`` as bytes and ``+`` as spaces.
+    """Decode ``%XX`` escapes, and ``+`` as a space.
 
-    Python decodes quoted-printable (RFC 2045), which writes ``=XX``, in a loop of C: 8 MB in 0.5 s, not 2.7.
+    The input is converted to quoted-printable (``=XX``, RFC 2045), which Python decodes in C about five times
+    faster.
     """
     text = text.replace(b"+", b" ")
     if _STRAY.search(text):

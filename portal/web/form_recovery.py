@@ -1,7 +1,7 @@
-"""What somebody typed is not lost with a refused form: it is shown again, and can be sent again.
+"""Preserve the input of a rejected form, so that it can be shown and submitted again.
 
-Passwords, tokens and files are never kept. What is carried through a sign-in is signed, so that only what
-was sent to this portal is offered for sending.
+Passwords, tokens and files are never preserved. Input carried through a sign-in is signed, so only data that
+was submitted to this portal is offered for resubmission.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ _HOURS: Final = 12
 
 @dataclass(frozen=True)
 class Kept:
-    """A form that was not carried out: where it goes, and its fields as (name, value)."""
+    """A form submission that was not processed: its target path and its fields as (name, value)."""
 
     path: str
     fields: tuple[tuple[str, str], ...]
@@ -52,7 +52,7 @@ class Kept:
 
     @property
     def typed(self) -> tuple[tuple[str, str], ...]:
-        """The fields that a person filled in, as far as can be told: (label, value)."""
+        """The fields that the user appears to have filled in, as (label, value)."""
         return tuple(
             _as_shown(name, value)
             for name, value in self.fields
@@ -60,12 +60,12 @@ class Kept:
         )
 
     def sealed(self) -> str:
-        """The whole as one signed text, for a hidden field."""
+        """Serialize and sign the submission for a hidden field."""
         return _serializer().dumps([self.path, [list(pair) for pair in self.fields], self.has_files])
 
 
 def _as_shown(name: str, value: str) -> tuple[str, str]:
-    """In the page's words; as it was sent where the request was refused before it came to its form."""
+    """Return a field's label and display value, or the raw pair if no form was built for the request."""
     field = field_named(name)
     if field is None:
         return name, value
@@ -73,13 +73,14 @@ def _as_shown(name: str, value: str) -> tuple[str, str]:
         value = msg("yes").render(language())
     elif isinstance(field, SelectField) and isinstance(field.choices, list):
         value = next(
-            (str(one[1]) for one in field.choices if isinstance(one, tuple) and one[0] == value), value
+            (str(choice[1]) for choice in field.choices if isinstance(choice, tuple) and choice[0] == value),
+            value,
         )
     return str(field.label.text), value
 
 
 def kept() -> Kept | None:
-    """What this request's form held; None for a request that reads, or whose form cannot be read."""
+    """Capture the current request's form. Return None for a safe method or an unreadable form."""
     if request.method in _READS:
         return None
     try:
@@ -92,7 +93,7 @@ def kept() -> Kept | None:
 
 
 def unsealed(text: str | None) -> Kept | None:
-    """What `Kept.sealed` gave, at most twelve hours ago; None for anything else."""
+    """Load the output of `SavedForm.sealed`. Return None if it is invalid or more than 12 hours old."""
     if not text:
         return None
     try:
@@ -107,7 +108,7 @@ def _serializer() -> URLSafeTimedSerializer:
 
 
 def readable_path() -> str:
-    """A path of this portal that can be opened: this page's, else the one before it, else the start page."""
+    """Return a local path that accepts GET: the current page, else the referrer, else the home page."""
     for path in (request.full_path.rstrip("?"), _path_before()):
         if local_path(path) and path is not None and _opens(path):
             return path
@@ -115,17 +116,17 @@ def readable_path() -> str:
 
 
 def _path_before() -> str | None:
-    """The path of the page that led here, if it is one of this portal."""
+    """Return the referrer's path if it is a page of this portal."""
     try:
-        before = urlsplit(request.referrer or "")
-    except ValueError:  # http://[ is no address
+        referrer = urlsplit(request.referrer or "")
+    except ValueError:  # A malformed URL such as http://[
         return None
-    theirs = before._replace(scheme="", netloc="", fragment="").geturl()
-    return theirs if before.netloc == request.host else None
+    path = referrer._replace(scheme="", netloc="", fragment="").geturl()
+    return path if referrer.netloc == request.host else None
 
 
 def _opens(path: str) -> bool:
-    """Whether a GET of *path* is meant to be answered; an address that does not exist may be asked too."""
+    """Return False if the route of *path* does not allow GET. An unknown path counts as allowed."""
     adapter = current_app.url_map.bind("localhost")
     try:
         adapter.match(urlsplit(path).path, method="GET")

@@ -33,27 +33,27 @@ from portal.web.context import (
 from portal.web.hooks import get_hooks
 
 SEAT_FIELD = "acting_seat"
-"""The hidden field of every form that says from which seat its page was opened."""
+"""The hidden field in every form that records the seat under which its page was opened."""
 
 
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
-"""Unicode's category Cc, without tabulator and line ends."""
+"""Unicode category Cc, except tab, line feed and carriage return."""
 
 
 def _no_control_characters(value: Any) -> Any:
-    """PostgreSQL cannot store NUL, and no name holds control characters: they stop at the door."""
+    """Remove control characters from input: PostgreSQL cannot store NUL, and no name contains them."""
     return _CONTROL.sub("", value) if isinstance(value, str) else value
 
 
 def seat_field() -> Markup:
-    """The hidden field with the seat that the page is shown for; nothing for who acts from none."""
+    """Render the hidden field with the current seat, or nothing if no seat is selected."""
     if not current_user.is_authenticated or signed_in().seat_id is None:
         return Markup("")
     return Markup('<input type="hidden" name="{}" value="{}">').format(SEAT_FIELD, signed_in().seat_id)
 
 
 class _TokenAndSeat(HiddenInput):  # type: ignore[misc]  # wtforms ships no types
-    """The CSRF token with the seat beside it, so that no form can have the one without the other."""
+    """A widget that renders the CSRF token together with the seat field, so that no form omits the seat."""
 
     def __call__(self, field: Field, **kwargs: Any) -> Markup:
         token: Markup = super().__call__(field, **kwargs)
@@ -61,7 +61,7 @@ class _TokenAndSeat(HiddenInput):  # type: ignore[misc]  # wtforms ships no type
 
 
 def validate_year(_form: Any, field: Field) -> None:
-    """A validator: the date lies in the years 1990 to 2100; what lies elsewhere is a slip of the keys."""
+    """Validate that a date is between 1990 and 2100. Other years are assumed to be typos."""
     if field.data is not None and not 1990 <= field.data.year <= 2100:
         raise ValidationError(_l("Give a date between the years 1990 and 2100."))
 
@@ -72,24 +72,26 @@ def _words_of_forms(tag: str) -> gettext.NullTranslations:
 
 
 class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
-    """Every form: CSRF token, the seat it was opened for, and text without control characters."""
+    """The base form: adds the CSRF token and the seat field, and strips control characters."""
 
     class Meta(FlaskForm.Meta):  # type: ignore[misc]
         def get_translations(self, _form: Any) -> Any:
-            """WTForms' own words; Flask-WTF would read their file anew for every request."""
+            """Return WTForms' translations from a cache. Flask-WTF would reload them for every request."""
             return _words_of_forms(language())
 
         def wrap_formdata(self, form: Any, formdata: Any) -> Any:
-            """What the request sent as a form; a file for a field that takes files, and for no other.
+            """Return the submitted form data, passing uploads to file fields only.
 
-            Flask-WTF takes JSON too, and hands every field whatever came under its name.
+            Flask-WTF would also accept JSON, and pass each field whatever was sent under its name.
             """
             if formdata is None or hasattr(formdata, "getlist"):
                 return super().wrap_formdata(form, formdata)
             if request.method in SAFE_METHODS:
                 return None
-            takes = {field.name for field in form if isinstance(field, FileField | MultipleFileField)}
-            files = [(name, one) for name, one in request.files.items(multi=True) if name in takes]
+            file_fields = {field.name for field in form if isinstance(field, FileField | MultipleFileField)}
+            files = [
+                (name, upload) for name, upload in request.files.items(multi=True) if name in file_fields
+            ]
             return CombinedMultiDict((MultiDict(files), request.form)) if files else request.form or None
 
         def bind_field(self, form: Any, unbound: Any, options: dict[str, Any]) -> Field:
@@ -107,15 +109,15 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
 
 
 def field_named(name: str) -> Field | None:
-    """The field of the first form that was made for this request and has one of that *name*."""
+    """Return the field called *name* from the first form of this request that has one, or None."""
     return next((field for form in g.get("forms", ()) for field in form if field.name == name), None)
 
 
 class StepUpForm(Form):
-    """A form for an act that binds: it asks for a proof of identity for this act, on this thing.
+    """A form for a binding action, which requires step-up authentication for that action and object.
 
-    It asks in the form itself, so that what was filled in is not lost on a detour. Whoever makes the form
-    says by `binds` what the act is about, in the parts that its use case hands to `step_up_binding`.
+    The credential fields are part of the form itself, so no input is lost in a redirect. Call `binds` with
+    the same parts that the service function passes to `step_up_binding`.
     """
 
     password = PasswordField(_l("Your password"), render_kw={"autocomplete": "current-password"})
@@ -128,43 +130,43 @@ class StepUpForm(Form):
     permission: Permission
     parts: tuple[str | None, ...] = ()
     typed: tuple[str, ...] = ()
-    """Names of the fields of this form that the act is about too, as `about_typed` takes them."""
+    """The names of this form's fields whose values are also bound to the proof (see `about_typed`)."""
 
     def binds(self, *parts: str | None) -> Self:
-        """Say what the act is about; the form itself."""
+        """Set the parts that identify the action's object, and return the form."""
         self.parts = parts
         return self
 
     @property
     def settled(self) -> str:
-        """The digest of what stands fast while the form is filled in."""
+        """The digest of the bound parts that do not depend on user input."""
         return step_up_binding(*self.parts)
 
     @property
     def about(self) -> str:
-        """The digest that the proof is bound to."""
+        """The digest that the step-up proof is bound to."""
         if not self.typed:
             return self.settled
         return about_typed(self.settled, *(_values(self[name].data) for name in self.typed))
 
     @property
     def asks_proof(self) -> bool:
-        """Whether a proof for just this has still to be given."""
+        """Whether step-up authentication is still required for this action."""
         return self._standing(current_actor()) is None
 
     @property
     def ways(self) -> frozenset[FactorKind]:
-        """With which factors the signed-in person can prove it."""
+        """The factors that the user can use for step-up authentication."""
         return get_hooks().list_step_up_factors(signed_in().token, self.permission, current_actor())
 
     @property
     def leads_to_a_factor(self) -> bool:
-        """Whether the person has nothing to prove an act with, and is led to set a factor up for it."""
+        """Whether the user has no usable factor and must enrol one first."""
         return self.permission is not Permission.factor_change and not self.ways
 
     @property
     def sign_in_again(self) -> str | None:
-        """Where somebody signs in anew who came by a company's account; None for everybody else."""
+        """The URL for re-authenticating through single sign-on, or None if the session did not use it."""
         for factor in signed_in().factors:
             if factor.kind is FactorKind.oidc:
                 return url_for("identity.oidc_again", provider_id=factor.detail["provider"])
@@ -174,28 +176,33 @@ class StepUpForm(Form):
         return get_hooks().find_recent_step_up(signed_in().token, self.permission, self.about, act)
 
     def prove(self) -> Actor:
-        """The act with its proof: the one given with the form, or before; `Invalid` if it is wrong.
+        """Return the actor with a step-up proof, from the submitted credentials or a recent step-up.
 
-        Who has nothing to prove it with sets a factor up first (`SecondFactorNeeded`), whose page keeps all.
-        With a proof the session gets another token, and this browser its new cookie. Without one the act
-        goes as it is, and the use case refuses it.
+        Verifying credentials rotates the session token and updates the cookie. If there are neither
+        credentials nor a recent proof, the actor is returned without a proof and the service function rejects
+        it.
+
+        Raises `ValidationError` for wrong credentials, and `SecondFactorRequiredError` if the user must enrol
+        a factor first; that page preserves the form's input.
         """
         act = current_actor()
-        given = {
+        credentials = {
             "password": self.password.data or "",
             "code": self.code.data or "",
             "passkey": self.passkey.data or "",
         }
-        if not any(given.values()):
-            standing = self._standing(act)
-            if standing is None and self.leads_to_a_factor:
+        if not any(credentials.values()):
+            recent_proof = self._standing(act)
+            if recent_proof is None and self.leads_to_a_factor:
                 raise SecondFactorNeeded
-            return replace(act, proof=standing)
-        proof, token = get_hooks().verify_step_up(signed_in().token, self.permission, self.about, given, act)
+            return replace(act, proof=recent_proof)
+        proof, token = get_hooks().verify_step_up(
+            signed_in().token, self.permission, self.about, credentials, act
+        )
         keep_token(token)
         return replace(act, proof=proof, at=max(act.at, proof.at))
 
 
 def _values(data: Any) -> list[str]:
-    """What a field holds, as its values: those of checkboxes, or the one that was typed."""
-    return [str(one) for one in data] if isinstance(data, list | tuple) else [str(data or "")]
+    """Return a field's data as a list of strings: the checked values, or the single entered value."""
+    return [str(value) for value in data] if isinstance(data, list | tuple) else [str(data or "")]

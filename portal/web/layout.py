@@ -1,4 +1,4 @@
-"""The frame around every page: language, navigation, and what templates are given."""
+"""Support for the base template: language selection, navigation and template globals."""
 
 from __future__ import annotations
 
@@ -38,28 +38,28 @@ bp = Blueprint("shell", __name__)
 
 
 LANGUAGE_NAMES: Mapping[str, str] = {tag: language_name(tag) for tag in LANGUAGES}
-"""Each language's own name, by tag."""
+"""Each language's native name, by tag."""
 CALENDAR_CHOICES = [("western", _l("Western years (2026年)")), ("era", _l("Japanese eras (令和8年)"))]
-"""How Japanese dates are counted, as forms offer it."""
+"""The form choices for the calendar used in Japanese dates."""
 
 
 @dataclass(frozen=True)
 class Item:
-    """One entry of the navigation: its label, where it leads, and who sees it."""
+    """A navigation link and the permission needed to see it."""
 
     label: Any
     endpoint: str
     permission: Permission
-    staff: bool | None = None  # None: both
+    staff: bool | None = None  # True: staff only; False: members only; None: both.
 
 
 NAVIGATION: list[Item] = []
-"""Filled by app.py, in the order shown."""
+"""The navigation links in display order, filled by `create_app`."""
 
 
 @public(bp, "/language", methods=["POST"])
 def switch() -> ResponseReturnValue:
-    """Show the portal in the chosen language from now on; a signed-in person's choice is kept with them."""
+    """Switch the language. The choice is saved in the user's account, or in the session if anonymous."""
     chosen = request.form.get("language", "")
     if chosen in LANGUAGES and current_user.is_authenticated:
         get_hooks().save_language(current_actor(), chosen)
@@ -69,9 +69,9 @@ def switch() -> ResponseReturnValue:
 
 
 def select_locale() -> str:
-    """The person's language; a stranger's choice, else what the browser asks for; else English.
+    """Return the locale in Babel's notation (``pt_BR``).
 
-    Written as Babel writes a locale (``pt_BR``).
+    The order of preference is the user's setting, the session's choice, Accept-Language, then English.
     """
     if current_user and current_user.is_authenticated and signed_in().language in LANGUAGES:
         tag = signed_in().language
@@ -83,21 +83,21 @@ def select_locale() -> str:
 
 
 def navigation() -> list[Item]:
-    """The entries that the signed-in person's seat may open."""
+    """Return the navigation links that the current seat may open."""
     if not current_user.is_authenticated or signed_in().seat_id is None or signed_in().lacks_factor:
         return []
-    who = signed_in()
+    user = signed_in()
     from portal.core.permissions import POLICY
 
     return [
         item
         for item in NAVIGATION
-        if POLICY[item.permission].roles & who.roles and item.staff in {None, who.member_id is None}
+        if POLICY[item.permission].roles & user.roles and item.staff in {None, user.member_id is None}
     ]
 
 
 def at(prefixes: tuple[str, ...]) -> bool:
-    """Whether this request's endpoint begins with one of *prefixes* (``works.``)."""
+    """Return True if the current endpoint starts with one of *prefixes*, such as ``works.``."""
     return (request.endpoint or "").startswith(prefixes)
 
 
@@ -107,13 +107,13 @@ def _fingerprint(path: str, _modified: float) -> str:
 
 
 def asset(filename: str) -> str:
-    """The address of a static file, with its fingerprint, so that it can be cached for good."""
+    """Return a static file's URL with a content hash, so that it can be cached indefinitely."""
     path = f"{current_app.static_folder}/{filename}"
     return url_for("static", filename=filename, v=_fingerprint(path, Path(path).stat().st_mtime))
 
 
 def init(app: Flask, settings: Settings) -> None:
-    """Set up languages, filters and globals on *app*."""
+    """Set up localization, template filters and template globals on *app*."""
     app.config["BABEL_TRANSLATION_DIRECTORIES"] = str(TRANSLATIONS)
     app.config["BABEL_DEFAULT_TIMEZONE"] = settings.timezone
     Babel(app, locale_selector=select_locale)
@@ -126,7 +126,7 @@ def init(app: Flask, settings: Settings) -> None:
     app.jinja_env.globals.update(
         asset=asset,
         at=at,
-        current_user=current_user,  # the components are loaded once, without any page's context
+        current_user=current_user,  # Component macros are loaded once, without a page's context.
         shortcuts=shortcuts,
         navigation=navigation,
         language=language,

@@ -9,24 +9,24 @@ from werkzeug.datastructures import FileStorage
 
 
 def whole_number(name: str, default: int, most: int = 99_999_999) -> int:
-    """The number *name* of the page's query: 1 … *most*; *default* for anything else."""
+    """Return the query parameter *name* as an integer from 1 to *most*, or *default* if it is not one."""
     text = request.args.get(name, "")
     number = int(text) if text.isascii() and text.isdigit() and len(text) < 20 else 0
     return number if 1 <= number <= most else default
 
 
 def name_sent(upload: FileStorage | None) -> str:
-    """What a file that was sent is called, in at most 200 characters; empty where none was sent.
+    """Return the last 200 characters of an upload's file name, or an empty string if there is no upload.
 
-    Without what cannot be seen: a line break, which RFC 8187 lets into a name, cannot stand in the header
-    with which the file is given out again.
+    Non-printable characters are removed: RFC 8187 allows a line break in a name, but it would be invalid in
+    the header of a later download.
     """
     name = upload.filename or "" if upload is not None else ""
-    return "".join(one for one in name if one.isprintable())[-200:]
+    return "".join(char for char in name if char.isprintable())[-200:]
 
 
 def local_path(target: str | None) -> str | None:
-    """*target* if it is a path of this portal, never one that a browser reads as another host; else None."""
+    """Return *target* if it is a local path, else None. Prevents open redirects to another host."""
     if not target or not target.startswith("/") or target.startswith(("//", "/\\")):
         return None
     return None if any(unicodedata.category(c) == "Cc" or c == "\\" for c in target) else target

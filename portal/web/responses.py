@@ -1,4 +1,4 @@
-"""From an outcome to a response: redirects that say what was done, refusals as pages, headers."""
+"""HTTP responses: flash redirects, error handlers, security headers and compression."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ from portal.web.form_recovery import kept
 log = logging.getLogger(__name__)
 
 REPORTS: Final = "/policy-reports"
-"""Where browsers say what the policy kept from happening (`portal.ops.monitoring.csp_reports`)."""
+"""The path that receives Content Security Policy reports (`portal.ops.monitoring.csp_reports`)."""
 
 CONTENT_SECURITY_POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; "
-    # Not report-to as well: browsers then leave this out, and wait for a minute, or for ever without HTTPS.
+    # No report-to: with it, browsers ignore report-uri and delay reports by a minute (forever without HTTPS).
     f"report-uri {REPORTS}"
 )
 
@@ -45,14 +45,14 @@ SAFETY = {
     "Cross-Origin-Resource-Policy": "same-origin",
     "Permissions-Policy": "camera=(), microphone=(), geolocation=()",
 }
-"""Headers of every answer, whether Flask gives it or the files' server."""
+"""Security headers for every response, from Flask or from the static file server."""
 
 STAY: Final = {"Strict-Transport-Security": "max-age=31536000; includeSubDomains"}
-"""Over HTTPS, on every answer (RFC 6797)."""
+"""Added to every response over HTTPS (RFC 6797)."""
 
 
 def safety(*, secure: bool) -> Mapping[str, str]:
-    """The headers of every answer of a portal that is reached over HTTPS (*secure*), or is not."""
+    """Return the security headers for every response, including HSTS if *secure*."""
     return {**SAFETY, **STAY} if secure else SAFETY
 
 
@@ -67,7 +67,7 @@ _HTTP_SENTENCES: dict[int, LazyMessage] = {
 
 
 def flash_and_redirect(sentence: LazyMessage, endpoint: str, **values: Any) -> ResponseReturnValue:
-    """Redirect (303) to *endpoint* with a message of what was done."""
+    """Flash a success message and redirect (303) to *endpoint*."""
     flash(sentence.render(language()), "done")
     return redirect(url_for(endpoint, **values), 303)
 
@@ -75,40 +75,44 @@ def flash_and_redirect(sentence: LazyMessage, endpoint: str, **values: Any) -> R
 def done_for_now(
     sentence: LazyMessage, way_back: str, fields: Mapping[str, str], endpoint: str, **values: Any
 ) -> ResponseReturnValue:
-    """As `flash_and_redirect`, with a button that undoes it: a form with *fields*, sent to the address *way_back*."""
+    """Flash a success message with an Undo button and redirect (303) to *endpoint*.
+
+    The button submits *fields* to the URL *way_back*.
+    """
     undo = {"label": msg("Undo").render(language()), "action": way_back, "fields": dict(fields)}
-    # kept as JSON in the session, from which ui.flashed takes it
+    # The session stores this as JSON; the ui.flashed macro renders it.
     flash({"text": sentence.render(language()), "undo": undo}, "done")  # type: ignore[arg-type]
     return redirect(url_for(endpoint, **values), 303)
 
 
 def as_file(name: str) -> str:
-    """The Content-Disposition of a file to be kept under *name*, in any script (RFC 6266).
+    """Return the Content-Disposition header for a download called *name* (RFC 6266).
 
-    A header holds ASCII only: a server refuses to send any other, and the page with it.
+    Non-ASCII names are percent-encoded, because the server would reject the header and fail the response.
     """
-    plain = name.encode("ascii", "replace").decode().translate(str.maketrans('"\\?', "___"))
-    if plain == name:
+    ascii_name = name.encode("ascii", "replace").decode().translate(str.maketrans('"\\?', "___"))
+    if ascii_name == name:
         return f'attachment; filename="{name}"'
-    return f"attachment; filename=\"{plain}\"; filename*=UTF-8''{quote(name, safe='')}"
+    return f"attachment; filename=\"{ascii_name}\"; filename*=UTF-8''{quote(name, safe='')}"
 
 
 def wants_json() -> bool:
-    """Whether a program asks, which wants problem+json and no page."""
-    of_api = (
+    """Return True if errors should be returned as problem+json instead of HTML."""
+    is_api_request = (
         request.path.startswith("/api/") and request.blueprint != "api"
-    )  # that one has the pages about it
-    return of_api or request.accept_mimetypes.best == "application/problem+json"
+    )  # The "api" blueprint serves the HTML pages about the API.
+    return is_api_request or request.accept_mimetypes.best == "application/problem+json"
 
 
 def _answer(
     status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ...] = ()
 ) -> ResponseReturnValue:
-    if isinstance(request.routing_exception, BadHost):  # no address of a page can be built for it
+    # URLs cannot be built for an invalid host, so no page can be rendered.
+    if isinstance(request.routing_exception, BadHost):
         return Response(str(sentence), status, mimetype="text/plain")
     try:
         return _told(status, code, sentence, problems)
-    except (Busy, SQLAlchemyError):  # the page's own head asks the database who is signed in
+    except (Busy, SQLAlchemyError):  # The page header queries the database for the signed-in user.
         return _bare(_heading(status, code), sentence), status
 
 
@@ -143,26 +147,31 @@ def _told(status: int, code: str, sentence: LazyMessage, problems: tuple[Any, ..
 
 
 def refused(error: PortalError) -> ResponseReturnValue:
-    """The answer to a refusal: a page, or a problem+json."""
+    """Handle a `PortalError` with an error page or a problem+json response."""
     problems = error.problems if isinstance(error, ValidationError) else ()
     return waiting(_answer(error.status, error.code, error.sentence, problems), error)
 
 
 def _bare(heading: LazyMessage, sentence: LazyMessage) -> str:
-    """A page for which the database is not asked, with what was typed."""
-    spoken, form = g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE, kept()
+    """Render an error page, including the user's input, without using the database."""
+    page_language, form = (
+        g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE,
+        kept(),
+    )
     return current_app.jinja_env.get_template("bare.html").render(
-        spoken=spoken,
-        heading=heading.render(spoken),
-        sentence=sentence.render(spoken),
-        you_typed=msg("What you typed").render(spoken),
+        spoken=page_language,
+        heading=heading.render(page_language),
+        sentence=sentence.render(page_language),
+        you_typed=msg("What you typed").render(page_language),
         typed=form.typed if form else (),
-        files=msg("Files are not kept; choose them again.").render(spoken) if form and form.has_files else "",
+        files=msg("Files are not kept; choose them again.").render(page_language)
+        if form and form.has_files
+        else "",
     )
 
 
 def waiting(answer: ResponseReturnValue, refusal: PortalError | None) -> ResponseReturnValue:
-    """*answer*; where *refusal* is one that passes with time, its header says how long to wait."""
+    """Add a Retry-After header to *answer* if *refusal* is a temporary error with a known wait."""
     if not isinstance(refusal, RateLimitExceeded | Busy):
         return answer
     response = current_app.make_response(answer)
@@ -177,7 +186,7 @@ def _http(error: HTTPException) -> ResponseReturnValue:
         return _answer(400, "form-expired", sentence)
     status = error.code or 500
     if status < 400:
-        return error.get_response()  # a redirect raised by werkzeug
+        return error.get_response()  # A redirect raised by Werkzeug.
     response = current_app.make_response(
         _answer(status, "http", _HTTP_SENTENCES.get(status, _HTTP_SENTENCES[400]))
     )
@@ -196,8 +205,10 @@ def _unexpected(error: Exception) -> ResponseReturnValue:
         raise error
     log.error("unexpected error, request %s", request_id(), exc_info=error)
     if db.has_committed(request_id()):
-        said = msg("Something went wrong on our side. Look first whether it was done, before you try again.")
-        return _answer(500, "unexpected", said)
+        message = msg(
+            "Something went wrong on our side. Look first whether it was done, before you try again."
+        )
+        return _answer(500, "unexpected", message)
     return _answer(500, "unexpected", _HTTP_SENTENCES[500])
 
 
@@ -217,11 +228,11 @@ _LEAST_BYTES: Final = 1_000
 
 
 def _compress(response: Response) -> Response:
-    """Send text compressed (RFC 1952) to whoever takes that.
+    """Compress a text response with gzip (RFC 1952) if the client accepts it.
 
-    A page holds a token that is secret and may repeat what its address says: by asking many times, a listener
-    could learn the token from the lengths (BREACH). So each answer is made longer by chance, by a file name
-    of random length in the head of the gzip format (Palacios and others, "HTB", IEEE Access 10, 2022).
+    Pages contain a secret token and may reflect their URL, so an eavesdropper could recover the token from
+    the lengths of many responses (BREACH). To mitigate this, the gzip header gets a file name of random
+    length (Palacios et al., "HTB", IEEE Access 10, 2022).
     """
     response.vary.add("Accept-Encoding")
     if (
@@ -245,7 +256,7 @@ def _compress(response: Response) -> Response:
 
 
 def init(app: Flask) -> None:
-    """Register the mapping of errors and the headers on *app*."""
+    """Register the error handlers and response hooks on *app*."""
     app.register_error_handler(PortalError, refused)
     app.register_error_handler(OutOfReach, _out_of_reach)
     app.register_error_handler(HTTPException, _http)

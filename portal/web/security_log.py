@@ -1,8 +1,8 @@
-"""What the portal refuses, as lines of JSON for whoever watches over it (docs/security/logging.md).
+"""Log rejected requests as JSON lines for security monitoring (docs/security/logging.md).
 
-The transparency log holds what was done; this holds what was tried and not done: sign-ins that failed, acts
-without the right, forms without their token, things that are not there or not theirs, attempts over a limit.
-No name, address of mail, text or token is written; the path is the route's, without what was filled in.
+The transparency log records completed actions. This log records failed attempts: failed sign-ins, denied
+permissions, missing CSRF tokens, requests for missing or other people's objects, and exceeded rate limits. It
+contains no names, email addresses, text or tokens, and the route pattern instead of the actual path.
 """
 
 from __future__ import annotations
@@ -23,39 +23,39 @@ log = logging.getLogger("portal.security")
 
 _ALWAYS: Final = frozenset({400, 401, 403, 413, 429})
 _SIGNING_IN: Final = frozenset({"identity", "oidc"})
-"""Rooms whose refused forms (422) are attempts to get in."""
+"""Blueprints in which a rejected form (409 or 422) counts as a failed sign-in attempt."""
 
 
 def _tells(status: int) -> bool:
     if status in _ALWAYS:
         return True
-    if status == 404:  # of an address that we have, with something in it that is not there or not theirs
+    if status == 404:  # The route exists, but the object is missing or hidden from the user.
         return bool(request.view_args) and current_user.is_authenticated
-    room = (request.endpoint or "").partition(".")[0]
-    return status in {409, 422} and request.method == "POST" and room in _SIGNING_IN
+    blueprint = (request.endpoint or "").partition(".")[0]
+    return status in {409, 422} and request.method == "POST" and blueprint in _SIGNING_IN
 
 
 def _is_known() -> bool:
     try:
         return bool(current_user.is_authenticated)
-    except (Busy, SQLAlchemyError):  # a refusal stays one, also while the database is away
+    except (Busy, SQLAlchemyError):  # Do not replace the original error if the database is unavailable.
         return False
 
 
 def note(response: Response) -> Response:
-    """After a request: one line where it was refused."""
+    """Log the request if it was rejected. Runs after each request."""
     if _tells(response.status_code):
-        known = _is_known()
-        line = {
+        is_authenticated = _is_known()
+        record = {
             "at": datetime.now(UTC).isoformat(timespec="milliseconds"),
             "event": "refused",
             "status": response.status_code,
             "method": request.method,
             "route": request.url_rule.rule if request.url_rule else None,
-            "person": current_user.person_id if known else None,
-            "seat": current_user.seat_id if known else None,
+            "person": current_user.person_id if is_authenticated else None,
+            "seat": current_user.seat_id if is_authenticated else None,
             "address": request.remote_addr,
             "request": request_id(),
         }
-        log.warning(json.dumps(line, ensure_ascii=True), extra={"facts": line})
+        log.warning(json.dumps(record, ensure_ascii=True), extra={"facts": record})
     return response

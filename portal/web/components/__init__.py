@@ -1,1 +1,1 @@
-"""Tables, charts, shortcuts, style guide."""
+"""Reusable page components: tables, charts, keyboard shortcuts and the style guide."""

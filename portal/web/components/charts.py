@@ -1,4 +1,4 @@
-"""A picture on a page: its drawings, the words beside it, and the table of its figures behind it."""
+"""Charts on pages: SVG drawings, captions and the underlying data table."""
 
 from __future__ import annotations
 
@@ -17,22 +17,23 @@ Cell = str | int | datetime
 
 @dataclass(frozen=True)
 class Table:
-    """The figures of a picture: headings, and rows of as many cells; numbers stand at the right."""
+    """The data of a chart: a header and rows of the same length. Numbers are right-aligned."""
 
     head: tuple[str, ...]
     rows: tuple[tuple[Cell, ...], ...]
 
     def plain(self) -> list[list[str | int]]:
-        """Headings and rows as they go into a file: times in ISO 8601, UTC."""
+        """Return the header and rows for export, with times in ISO 8601, UTC."""
         return [list(self.head), *([_plain(cell) for cell in row] for row in self.rows)]
 
 
 @dataclass(frozen=True)
 class ChartFigure:
-    """One figure of a page: `drawings` are its pictures for wide and narrow places; none without data.
+    """A chart on a page, with its title and data table.
 
-    `name` is the last part of its addresses; `note` says what cannot be seen in the picture; `nothing`
-    stands in its place where there is no data.
+    ``drawings`` holds the SVGs for wide and narrow layouts, and is empty if there is no data; the text
+    ``nothing`` is then shown instead. ``name`` is the last segment of the chart's URLs. ``note`` explains
+    what the chart itself cannot show.
     """
 
     name: str
@@ -44,17 +45,17 @@ class ChartFigure:
 
 
 def drawings(draw: Callable[[float], Picture]) -> tuple[Markup, ...]:
-    """The picture for a desk and for a phone; the style sheet shows that for which there is room."""
+    """Render a chart at desktop and phone widths. The style sheet shows the one that fits."""
     return one_drawing(draw(WIDE), "wide") + one_drawing(draw(NARROW), "narrow")
 
 
 def one_drawing(picture: Picture, variant: str = "") -> tuple[Markup, ...]:
-    """The picture as it is put into a page."""
-    return (Markup(svg(picture, variant)),)  # noqa: S704 - made by portal.lib.charts.svg, which escapes every text
+    """Render a chart as inline SVG."""
+    return (Markup(svg(picture, variant)),)  # noqa: S704 - portal.lib.charts.svg escapes all text
 
 
 def table(head: Sequence[str], rows: Sequence[Sequence[Cell]]) -> Table:
-    """A table of any sequences."""
+    """Build a `ChartTable` from arbitrary sequences."""
     return Table(tuple(head), tuple(tuple(row) for row in rows))
 
 

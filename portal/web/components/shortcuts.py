@@ -1,7 +1,7 @@
-"""Keys that do something, as data: the page's script reads them from the list that people read.
+"""Keyboard shortcuts. The page's script reads them from the help list shown to users.
 
-A key alone does something only while nothing is being typed, and all of them can be turned off
-(WCAG 2.2, 2.1.4).
+Single-key shortcuts are inactive while the user is typing, and all shortcuts can be turned off (WCAG 2.2,
+2.1.4).
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from portal.web.context import current_actor
 
 @dataclass(frozen=True)
 class Shortcut:
-    """Keys pressed one after the other, what they do in words, and where they lead or what they press.
+    """A key sequence, its description and its action.
 
-    ``endpoint`` leads there; ``target`` is the CSS selector of what gets the focus, or is pressed where it
-    is a link. ``permission``: who has it.
+    ``endpoint`` is a page to navigate to. ``target`` is the CSS selector of an element to focus, or to click
+    if it is a link. ``permission`` restricts who has the shortcut.
     """
 
     keys: tuple[str, ...]
@@ -33,7 +33,7 @@ class Shortcut:
 
     @property
     def address(self) -> str:
-        """Where it leads; empty where it stays on the page."""
+        """The URL to navigate to, or an empty string if the shortcut stays on the page."""
         return url_for(self.endpoint) if self.endpoint else ""
 
 
@@ -61,6 +61,6 @@ SHORTCUTS: Final[Sequence[Shortcut]] = (
 
 
 def shortcuts() -> list[Shortcut]:
-    """Those that the acting person has."""
+    """Return the shortcuts available to the current actor."""
     act = current_actor()
-    return [one for one in SHORTCUTS if one.permission is None or act.may(one.permission)]
+    return [shortcut for shortcut in SHORTCUTS if shortcut.permission is None or act.may(shortcut.permission)]

@@ -1,7 +1,7 @@
-"""The living page of all components: every macro of templates/components.html, with invented content.
+"""The style guide: a page that shows every macro of templates/components.html with sample content.
 
-Shown in the demonstration only; a test holds that it shows every macro, and that pages have no classes
-besides those it shows.
+Available in demo mode only. A test checks that it covers every macro, and that no page uses a CSS class that
+it does not show.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ bp = Blueprint("styleguide", __name__)
 
 
 class SampleForm(Form):
-    """A field of every kind."""
+    """A form with one field of every type."""
 
     name = StringField(_l("Name"))
     wrong = StringField(_l("Category"))
@@ -94,7 +94,7 @@ class _Piece:
 
 
 def _redline() -> list[Any]:
-    """Lines of a draft as they changed; the last one stood elsewhere."""
+    """Return a sample redline whose last paragraph was moved."""
     first = [_Piece("Use of our members' "), _Piece("works", "removed"), _Piece("characters", "added")]
     second = [_Piece("Please answer "), _Piece("by 18 December 2026", "added"), _Piece(".")]
     return [
@@ -109,7 +109,7 @@ def _redline() -> list[Any]:
 
 
 def _letter() -> dict[str, Any]:
-    """A section of a letter with what a paragraph may hold."""
+    """Return a sample letter section with emphasis, footnotes and a demand."""
     text = "We write for *all* our members.^[They are named on the last page.]"
     demand = {"kind": "demand", "number": 1, "text": "Answer this letter.^[In writing.]", "deadline": None}
     blocks = [{"kind": "paragraph", "text": text}, demand]
@@ -120,22 +120,22 @@ def _letter() -> dict[str, Any]:
 
 
 def _picture() -> ChartFigure:
-    """A chart with the table behind it."""
+    """Return a sample chart with its data table."""
     names = [gettext("approve"), gettext("other answers"), gettext("no answer yet")]
     stacks = [bars.Stack("animation", (9, 1, 4)), bars.Stack("publishing", (3, 0, 2))]
     title = gettext("Participation by category")
-    said = ChartLabels("sample", title, "; ".join(f"{one.label} {one.total}" for one in stacks))
+    labels = ChartLabels("sample", title, "; ".join(f"{stack.label} {stack.total}" for stack in stacks))
     return ChartFigure(
         "sample",
         title,
-        drawings(lambda width: bars.stacked(stacks, said=said, names=names, width=width)),
-        table([gettext("Category"), *names], [(one.label, *one.parts) for one in stacks]),
+        drawings(lambda width: bars.stacked(stacks, said=labels, names=names, width=width)),
+        table([gettext("Category"), *names], [(stack.label, *stack.parts) for stack in stacks]),
         "",
     )
 
 
 def _line(waiting: Any, now: datetime) -> Any:
-    """A campaign as staff see it on their first page."""
+    """Return a sample campaign row of the staff home page."""
     campaign = SimpleNamespace(
         id="0",
         stage="letter",
@@ -154,16 +154,16 @@ def _line(waiting: Any, now: datetime) -> Any:
 
 
 def _errand(steps: list[LazyMessage]) -> Any:
-    """Work in the background, in its second step."""
-    made = [SimpleNamespace(words=words, unit="rows") for words in steps]
+    """Return a sample background task in its second step."""
+    task_steps = [SimpleNamespace(words=label, unit="rows") for label in steps]
     return SimpleNamespace(
         id="0",
         title=msg("Read “%(name)s”", name="works.xlsx"),
         state=SimpleNamespace(value="running"),
         is_open=True,
-        steps=made,
+        steps=task_steps,
         step=1,
-        current=made[1],
+        current=task_steps[1],
         done=12_000,
         total=20_000,
         percent=44,
@@ -175,14 +175,14 @@ def _errand(steps: list[LazyMessage]) -> Any:
 
 @public(bp, "/styleguide")
 def styleguide() -> ResponseReturnValue:
-    """All components."""
+    """Show all components."""
     settings: Settings = current_app.extensions["rensho-settings"]
     if not settings.demo:
         raise NotFound
     now = datetime.now(UTC)
     form = SampleForm(formdata=None, one="JP", which="yes", agreed=True, some=["a"])
     form.wrong.errors = [_l("This field is required.")]
-    waiting = SimpleNamespace(
+    todo = SimpleNamespace(
         sentence=msg("Open the vote on the latest revision."),
         label=msg("Open the vote"),
         endpoint="desk.home",
@@ -192,7 +192,7 @@ def styleguide() -> ResponseReturnValue:
     names = {"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}
     return render_template(
         "styleguide.html",
-        lines=[_line(waiting, now)],
+        lines=[_line(todo, now)],
         form=form,
         now=now,
         later=now + timedelta(days=8),
@@ -203,7 +203,7 @@ def styleguide() -> ResponseReturnValue:
         picture=_picture(),
         redline=_redline(),
         letter=_letter(),
-        waiting=waiting,
+        waiting=todo,
         errand=_errand([msg("Read the file"), msg("Check every row"), msg("Keep the rows for the preview")]),
         square=Markup('<svg width="66" height="66"><path d="M9 9h21v21h-21z"/></svg>'),
         title={"en": "General Counsel", "ja": "法務部長"},

@@ -1,4 +1,4 @@
-"""A list of `portal.web.components.tables` on the page that is being asked for: its addresses, heads and fields."""
+"""Bind a sortable table (`portal.web.components.tables`) to the request: URLs, headers and form fields."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from portal.web.components.tables import Choice, Slice, Spec, TableQuery
 
 @dataclass(frozen=True)
 class Head:
-    """A column's head: ``href`` sorts by it, ``aria`` is how it is sorted now, if it is."""
+    """A column header. ``href`` sorts by the column; ``aria`` is its current sort direction, if any."""
 
     label: Any
     numeric: bool
@@ -24,7 +24,7 @@ class Head:
 
 @dataclass(frozen=True)
 class Listing:
-    """What the macros under “Tables that sort” are given. ``kept`` are the address's other parameters."""
+    """The template context of a sortable table. ``kept`` holds the URL's unrelated query parameters."""
 
     spec: Spec
     wanted: TableQuery
@@ -35,24 +35,24 @@ class Listing:
     found: int = 0
 
     def of(self, shown: Slice[Any]) -> Listing:
-        """The same with the counts of what is shown."""
+        """Return a copy with the page number, page count and row count of *shown*."""
         return replace(self, page=shown.page, pages=shown.pages, found=shown.found)
 
     def address(self, asked: TableQuery, **more: str) -> str:
-        """The address of the same page, asked otherwise."""
+        """Return the URL of the current page with the table query *asked*."""
         values: dict[str, Any] = {}
         for name, value in self.kept:
             values.setdefault(name, []).append(value)
-        own = tables.parameters(self.spec, asked)
-        return url_for(self.endpoint, **{**values, **own, **more, **(request.view_args or {})})
+        table_params = tables.parameters(self.spec, asked)
+        return url_for(self.endpoint, **{**values, **table_params, **more, **(request.view_args or {})})
 
     def to_page(self, number: int) -> str:
-        """Another page of it."""
+        """Return the URL of page *number*."""
         return self.address(replace(self.wanted, page=number))
 
     @property
     def heads(self) -> Sequence[Head]:
-        """The heads of all columns, in order."""
+        """The headers of all columns, in order."""
         return [self._head(column) for column in self.spec.columns]
 
     def _head(self, column: tables.Column) -> Head:
@@ -66,39 +66,39 @@ class Listing:
 
     @property
     def hidden(self) -> list[tuple[str, str]]:
-        """What the form of the filters sends along: the order, and the address's other parameters."""
+        """The hidden fields of the filter form: the sort order and the unrelated query parameters."""
         order = tables.parameters(self.spec, replace(self.wanted, text="", chosen={}, page=1))
         return [*self.kept, *order.items()]
 
     @property
     def filters(self) -> list[tuple[str, str]]:
-        """What is filtered by, for a form that acts on all that is found."""
+        """The filter and sort parameters, for a form that acts on all matching rows."""
         return list(tables.parameters(self.spec, replace(self.wanted, page=1)).items())
 
     @property
     def everything(self) -> str:
-        """The address without filters."""
+        """The URL with all filters cleared."""
         return self.address(replace(self.wanted, text="", chosen={}, page=1))
 
     @property
     def here(self) -> str:
-        """The address that the form of the filters is sent to."""
+        """The URL that the filter form submits to."""
         return url_for(self.endpoint, **(request.view_args or {}))
 
     @property
     def all_selected(self) -> str:
-        """The address of this page with every row chosen, for who has no script to do it."""
+        """The URL of this page with every row selected, for browsers without JavaScript."""
         return self.address(replace(self.wanted, page=self.page), select="all")
 
     def options(self, choice: Choice) -> list[tuple[str, Any, bool]]:
-        """Of a filter: value, words, and whether it is the one chosen."""
-        return [(value, words, value == self.wanted.of(choice.name)) for value, words in choice.options]
+        """Return a filter's options as (value, label, is selected)."""
+        return [(value, label, value == self.wanted.of(choice.name)) for value, label in choice.options]
 
 
 def listing(spec: Spec) -> Listing:
-    """The list as the present request asks for it."""
-    first = {name: values[0] for name, values in request.args.lists() if values}
-    kept = tuple(
+    """Return the table view for the current request's query parameters."""
+    first_values = {name: values[0] for name, values in request.args.lists() if values}
+    other_params = tuple(
         (name, value) for name, values in request.args.lists() if name not in spec.own for value in values
     )
-    return Listing(spec, tables.wanted(spec, first), request.endpoint or "", kept)
+    return Listing(spec, tables.wanted(spec, first_values), request.endpoint or "", other_params)

@@ -1,7 +1,8 @@
-"""Lists that are sorted, filtered, paged and chosen from by their address alone. Pure; `listing` is Flask's.
+"""Sorting, filtering, pagination and row selection of tables, driven by query parameters.
 
-A page declares its columns and filters once (`Spec`). What an address asks for is read against that, so
-that nothing undeclared reaches a query; what it says wrongly is the default.
+A page declares its columns and filters in a `TableSpec`. Parameters are validated against it, so nothing
+undeclared reaches a database query; invalid values fall back to the defaults. `table_view.py` connects this
+to Flask.
 """
 
 from __future__ import annotations
@@ -18,12 +19,12 @@ PAGE: Final = "page"
 SELECT: Final = "select"
 MOST_PAGES: Final = 99_999_999
 LONGEST: Final = 200
-"""Characters of a text to look for."""
+"""The maximum length of a search text, in characters."""
 
 
 @dataclass(frozen=True)
 class Column:
-    """One column; ``falls``: who sorts by it wants to see the greatest first."""
+    """A table column. ``falls`` makes it sort in descending order by default."""
 
     name: str
     label: Any
@@ -34,7 +35,7 @@ class Column:
 
 @dataclass(frozen=True)
 class Choice:
-    """A filter: one of ``options`` (value, words), or all."""
+    """A filter that selects one of ``options`` (value, label), or all rows."""
 
     name: str
     label: Any
@@ -43,10 +44,10 @@ class Choice:
 
 @dataclass(frozen=True)
 class Spec:
-    """What a list can do. ``sort`` is the column it is sorted by unless the address says otherwise.
+    """The columns, filters and defaults of a table.
 
-    ``text`` is the label of the field for a text to look for (None: there is none), ``text_name`` its name
-    in the address; ``size`` the rows on a page.
+    ``sort`` is the default sort column and ``size`` the number of rows per page. ``text`` is the label of the
+    search field (None for no search field) and ``text_name`` its query parameter.
     """
 
     columns: tuple[Column, ...]
@@ -57,19 +58,19 @@ class Spec:
     size: int = 50
 
     def column(self, name: str) -> Column | None:
-        """The sortable column of this name."""
-        return next((one for one in self.columns if one.name == name and one.sorts), None)
+        """Return the sortable column called *name*, or None."""
+        return next((column for column in self.columns if column.name == name and column.sorts), None)
 
     @property
     def own(self) -> frozenset[str]:
-        """The parameters of an address that are this list's."""
+        """The names of the query parameters that belong to this table."""
         text = {self.text_name} if self.text is not None else set[str]()
-        return frozenset({SORT, ORDER, PAGE, SELECT, *text, *(one.name for one in self.choices)})
+        return frozenset({SORT, ORDER, PAGE, SELECT, *text, *(choice.name for choice in self.choices)})
 
 
 @dataclass(frozen=True)
 class TableQuery:
-    """What an address asks of a list. ``chosen`` by filter, without those that are not set."""
+    """The requested sort order, page and filters. ``chosen`` omits filters that are not set."""
 
     sort: str
     descending: bool
@@ -79,50 +80,50 @@ class TableQuery:
     all_selected: bool = False
 
     def of(self, name: str) -> str:
-        """What is chosen in a filter; empty: everything."""
+        """Return the value of the filter *name*, or an empty string if it is not set."""
         return self.chosen.get(name, "")
 
     @property
     def filtered(self) -> bool:
-        """Whether anything is left out."""
+        """Whether a search text or a filter is set."""
         return bool(self.text or self.chosen)
 
 
 def wanted(spec: Spec, query: Mapping[str, str]) -> TableQuery:
-    """What *query* (the first value of each parameter) asks for; whatever is not declared is not heard."""
+    """Parse *query* (the first value of each parameter), ignoring anything that *spec* does not declare."""
     column = spec.column(query.get(SORT, "")) or spec.column(spec.sort)
     assert column is not None, f"the list is sorted by {spec.sort}, which is no column"
-    falls = column.falls if query.get(ORDER) not in {"asc", "desc"} else query.get(ORDER) == "desc"
+    descending = column.falls if query.get(ORDER) not in {"asc", "desc"} else query.get(ORDER) == "desc"
     number = query.get(PAGE, "")
     page = int(number) if number.isascii() and number.isdigit() and len(number) < 9 else 1
     chosen = {
-        one.name: query[one.name]
-        for one in spec.choices
-        if query.get(one.name, "") and query[one.name] in {value for value, _ in one.options}
+        choice.name: query[choice.name]
+        for choice in spec.choices
+        if query.get(choice.name, "") and query[choice.name] in {value for value, _ in choice.options}
     }
     text = query.get(spec.text_name, "").strip()[:LONGEST] if spec.text is not None else ""
-    return TableQuery(column.name, falls, max(page, 1), text, chosen, query.get(SELECT) == "all")
+    return TableQuery(column.name, descending, max(page, 1), text, chosen, query.get(SELECT) == "all")
 
 
 def parameters(spec: Spec, asked: TableQuery) -> dict[str, str]:
-    """The parameters of an address that ask for it again; what is the default is left out."""
-    found: dict[str, str] = {}
+    """Return the query parameters that represent *asked*, omitting defaults."""
+    params: dict[str, str] = {}
     if asked.text:
-        found[spec.text_name] = asked.text
-    found.update(asked.chosen)
+        params[spec.text_name] = asked.text
+    params.update(asked.chosen)
     column = spec.column(asked.sort)
-    falls = column is not None and column.falls
-    if asked.sort != spec.sort or asked.descending != falls:
-        found[SORT] = asked.sort
-        if asked.descending != falls:
-            found[ORDER] = "desc" if asked.descending else "asc"
+    descending_by_default = column is not None and column.falls
+    if asked.sort != spec.sort or asked.descending != descending_by_default:
+        params[SORT] = asked.sort
+        if asked.descending != descending_by_default:
+            params[ORDER] = "desc" if asked.descending else "asc"
     if asked.page > 1:
-        found[PAGE] = str(asked.page)
-    return found
+        params[PAGE] = str(asked.page)
+    return params
 
 
 def sorted_by(spec: Spec, asked: TableQuery, name: str) -> TableQuery:
-    """What a click on a column's head asks for: its order, or the other way round; from the first page."""
+    """Return the query for a click on a column header: sort by that column or reverse it, from page 1."""
     column = spec.column(name)
     if column is None:
         return asked
@@ -130,12 +131,12 @@ def sorted_by(spec: Spec, asked: TableQuery, name: str) -> TableQuery:
     return replace(asked, sort=name, descending=descending, page=1, all_selected=False)
 
 
-# --- rows -----------------------------------------------------------------------------------------
+# --- Pagination ---
 
 
 @dataclass(frozen=True)
 class Slice(Generic[T]):
-    """A page of rows: the page shown (from 1), how many there are, and how many rows over all pages."""
+    """One page of rows, with its number (from 1), the page count and the total row count (``found``)."""
 
     rows: tuple[T, ...]
     page: int
@@ -144,7 +145,7 @@ class Slice(Generic[T]):
 
 
 def cut(found: int, page: int, size: int) -> tuple[int, int, int]:
-    """The page that is shown where there are *found* rows, how many pages, and the place of its first row."""
+    """Return the page number clamped to *found* rows, the page count and the offset of the first row."""
     pages = max(1, -(-found // size))
     page = min(max(1, page), pages)
     return page, pages, (page - 1) * size
@@ -153,28 +154,28 @@ def cut(found: int, page: int, size: int) -> tuple[int, int, int]:
 def arranged(
     spec: Spec, asked: TableQuery, rows: Iterable[T], keys: Mapping[str, Callable[[T], Any]]
 ) -> Slice[T]:
-    """A page of *rows* (filtered already) in the order asked for; rows alike stay as they stand.
+    """Sort already filtered *rows* and return the requested page. The sort is stable.
 
-    *keys* has a key for each column that sorts; None is nothing known and comes last either way.
+    *keys* maps each sortable column to a key function. Rows whose key is None come last in both directions.
     """
     return paged(spec, asked, in_order(rows, keys[asked.sort], descending=asked.descending))
 
 
 def paged(spec: Spec, asked: TableQuery, rows: Sequence[T]) -> Slice[T]:
-    """The page that is asked for of *rows*, which are filtered and in order."""
+    """Return the requested page of *rows*, which are already filtered and sorted."""
     page, pages, first = cut(len(rows), asked.page, spec.size)
     return Slice(tuple(rows[first : first + spec.size]), page, pages, len(rows))
 
 
 def in_order(rows: Iterable[T], key: Callable[[T], Any], *, descending: bool) -> Sequence[T]:
-    """*rows* by *key*; those without one last."""
-    known: list[tuple[Any, T]] = []
-    unknown: list[T] = []
+    """Sort *rows* by *key*, placing rows whose key is None last."""
+    keyed: list[tuple[Any, T]] = []
+    unkeyed: list[T] = []
     for row in rows:
         value = key(row)
         if value is None:
-            unknown.append(row)
+            unkeyed.append(row)
         else:
-            known.append((value, row))
-    known.sort(key=lambda one: one[0], reverse=descending)
-    return [*(row for _, row in known), *unknown]
+            keyed.append((value, row))
+    keyed.sort(key=lambda pair: pair[0], reverse=descending)
+    return [*(row for _, row in keyed), *unkeyed]

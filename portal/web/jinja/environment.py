@@ -1,4 +1,4 @@
-"""Jinja as Flask sets it up, without what it does anew for each of a page's many hundred words and links."""
+"""Flask's Jinja environment, with faster template loading, translation and URL building."""
 
 from __future__ import annotations
 
@@ -17,33 +17,33 @@ from portal.web.context import language
 
 
 class Templates(Environment):
-    """The environment of all pages. Its globals are set before the first template is loaded."""
+    """The Jinja environment of all pages. Globals must be set before the first template is loaded."""
 
     _loading = threading.RLock()
 
     def get_template(self, *args: Any, **kw: Any) -> Template:
-        """One at a time: after a start every thread would compile the same frame, which takes a second."""
+        """Load a template under a lock, so that threads do not all compile the base template at startup."""
         with self._loading:
             return super().get_template(*args, **kw)
 
     def make_globals(self, d: MutableMapping[str, Any] | None) -> MutableMapping[str, Any]:
-        """A copy, where Jinja has a chain that is slow to copy for every page and import."""
+        """Return the globals as a plain dict. Jinja's ChainMap is slow to copy for every page and import."""
         return {**self.globals, **(d or {})}
 
 
 def translated(msgid: str, /, **values: Any) -> Markup:
-    """``_()`` of templates, as Jinja's own: the text is trusted, the *values* in it are escaped."""
+    """Translate *msgid* like Jinja's ``_()``: the translation is trusted and the *values* are escaped."""
     text = messages.catalogue(language()).gettext(msgid)
-    return Markup(text) % values if values else _whole(text)  # noqa: S704 - our own catalogue
+    return Markup(text) % values if values else _whole(text)  # noqa: S704 - the catalogue is trusted
 
 
 @lru_cache(maxsize=4_096)
 def _whole(text: str) -> Markup:
-    return Markup(text) % {}  # noqa: S704 - our own catalogue
+    return Markup(text) % {}  # noqa: S704 - the catalogue is trusted
 
 
 def init(app: Flask) -> None:
-    """Give *app*'s templates the quick ways; after Flask-Babel, whose ``_()`` is replaced."""
+    """Install the faster ``_()`` and ``url_for()``. Call after Flask-Babel, whose ``_()`` this replaces."""
 
     @lru_cache(maxsize=512)
     def fixed(endpoint: str, _root: str) -> str:

@@ -1,4 +1,4 @@
-"""How values are written out in pages: names in their scripts, times in the reader's way, digests, text."""
+"""Template filters that format names, dates and times, digests and text for the current user."""
 
 from __future__ import annotations
 
@@ -31,37 +31,37 @@ from portal.web.context import language, signed_in
 from portal.web.hooks import get_hooks
 
 THEMES: Final = ("light", "dark")
-"""What a person may choose besides what the device says."""
+"""The themes that a user can choose instead of the device's setting."""
 
 
 def finalize(value: Any) -> Any:
-    """What Jinja prints for a value: a sentence is rendered in the page's language."""
+    """Render a `LazyMessage` in the page's language when Jinja prints it. Other values pass through."""
     return value.render(language()) if isinstance(value, LazyMessage) else value
 
 
-# --- the reader -------------------------------------------------------------------------------------
+# --- User preferences ---
 
 
 def style() -> Style:
-    """How dates are written for the reader of this page: as the person chose, else as the association did."""
+    """Return the date style for the current user, falling back to the association's defaults."""
     if "date_style" not in g:
-        who = signed_in() if current_user and current_user.is_authenticated else None
+        user = signed_in() if current_user and current_user.is_authenticated else None
         settings: Settings = current_app.extensions["rensho-settings"]
-        calendar = (who.calendar if who else None) or get_hooks().get_default_calendar()
-        zone = who.timezone if who and who.timezone in zones() else settings.timezone
+        calendar = (user.calendar if user else None) or get_hooks().get_default_calendar()
+        zone = user.timezone if user and user.timezone in zones() else settings.timezone
         g.date_style = Style(language(), zone, calendar == "era")
-    own: Style = g.date_style
-    # A page may be written in another language than the one it was asked for in (a refused sign-in).
-    return own if own.language == language() else Style(language(), own.zone, own.era)
+    cached: Style = g.date_style
+    # The page's language can change during a request, for example after a rejected sign-in.
+    return cached if cached.language == language() else Style(language(), cached.zone, cached.era)
 
 
 def reader_zone() -> ZoneInfo:
-    """The time zone in which the reader of this page reads and types times."""
+    """Return the time zone in which the current user reads and enters times."""
     return ZoneInfo(style().zone)
 
 
 def theme() -> str:
-    """``light`` or ``dark`` where the person chose so; empty where the device decides."""
+    """Return the user's theme, ``light`` or ``dark``, or an empty string to follow the device."""
     if not has_request_context() or not (current_user and current_user.is_authenticated):
         return ""
     chosen = signed_in().appearance or ""
@@ -69,7 +69,7 @@ def theme() -> str:
 
 
 def direction() -> str:
-    """The direction in which the page's language is written, ``ltr`` or ``rtl``, as Babel has it."""
+    """Return the text direction of the page's language, ``ltr`` or ``rtl``."""
     return _direction(language())
 
 
@@ -78,64 +78,64 @@ def _direction(tag: str) -> str:
     return str(locale_of(tag).text_direction)
 
 
-# --- texts and names --------------------------------------------------------------------------------
+# --- Texts and names ---
 
 
 def in_language(texts: Mapping[str, Any] | None, wanted: str | None = None) -> Any:
-    """The text of the page's language (or of *wanted*), else the English one, else any there is."""
+    """Return the text in *wanted* (default: the page's language), else in English, else in any language."""
     return text_in(texts, wanted or language())
 
 
-@lru_cache(maxsize=4_096, typed=True)  # typed: a name that is marked up already equals one that is not
+@lru_cache(maxsize=4_096, typed=True)  # typed: a Markup compares equal to the same plain str.
 def _marked(name: str, tag: str, element: str, kind: str, page: str) -> Markup:
-    """A name with its language, and its direction where the *page* runs the other way."""
-    own = "rtl" if runs_to_left(tag) else "ltr"
-    way = "" if own == page else Markup(' dir="{}"').format(own)
-    return Markup('<{0} class="{1}" lang="{2}"{3}>{4}</{0}>').format(element, kind, tag, way, name)
+    """Wrap a name in an element with ``lang``, and with ``dir`` if it differs from the *page* direction."""
+    name_direction = "rtl" if runs_to_left(tag) else "ltr"
+    dir_attribute = "" if name_direction == page else Markup(' dir="{}"').format(name_direction)
+    return Markup('<{0} class="{1}" lang="{2}"{3}>{4}</{0}>').format(element, kind, tag, dir_attribute, name)
 
 
 def company(names: Mapping[str, str] | None, write: Callable[[str], Markup] = escape) -> Markup:
-    """A name in two scripts: that of the page's language first, one that differs small beside it.
+    """Format a company's name in the page's language, followed by one different name in small print.
 
-    *write* makes a name harmless (and may mark a part of it).
+    *write* must escape the name, and may highlight part of it.
     """
-    found = in_order(names or {}, language())
-    if not found:
+    ordered = in_order(names or {}, language())
+    if not ordered:
         return Markup("")
-    html = _marked(write(found[0][1]), found[0][0], "span", "name", direction())
-    for tag, name in found[1:2]:
+    html = _marked(write(ordered[0][1]), ordered[0][0], "span", "name", direction())
+    for tag, name in ordered[1:2]:
         html += Markup(" ") + _marked(write(name), tag, "small", "name-other", direction())
     return html
 
 
 def person(name: str | None) -> Markup:
-    """A person's name as the person writes it, marked with the language of its script."""
+    """Format a person's name, tagged with the language of its script."""
     return _marked(name, name_language(name), "span", "person", direction()) if name else Markup("")
 
 
 def to_person(name: str) -> str:
-    """A person as addressed in the page's language: with 様 in Japanese."""
+    """Add the honorific for a person in the page's language (様 in Japanese)."""
     return honoured(name, language(), TO_PERSON)
 
 
 def to_company(names: Mapping[str, str] | None, wanted: str | None = None) -> str:
-    """A company as addressed in the page's language (or *wanted*): with 御中 in Japanese."""
+    """Return a company's name with its honorific (御中 in Japanese), in *wanted* or the page's language."""
     wanted = wanted or language()
     return honoured(text_in(names, wanted), wanted, TO_COMPANY)
 
 
 def category(text: str) -> str:
-    """A member's category, translated where it is a well-known one."""
+    """Return a member category's label, translated if the category is a well-known one."""
     return category_words(text).render(language())
 
 
 def country(code: str) -> str:
-    """The country of an ISO 3166-1 code in the page's language; the code where there is no such country."""
+    """Return the name of an ISO 3166-1 country in the page's language, or the code if it is unknown."""
     return str(locale_of(language()).territories.get(code.upper(), code))
 
 
 def language_name(tag: str) -> str:
-    """What a language calls itself, as it begins a line: ``English``, ``日本語``; else its tag."""
+    """Return a language's capitalized native name (``English``, ``日本語``), or the tag if it is unknown."""
     try:
         name = Locale.parse(tag, sep="-").get_display_name() or tag
     except (UnknownLocaleError, ValueError):
@@ -144,7 +144,7 @@ def language_name(tag: str) -> str:
 
 
 def language_in_words(tag: str) -> str:
-    """What the page calls a language in its own, as it begins a line: ``Japanese``, ``英語``."""
+    """Return a language's capitalized name in the page's language (``Japanese``, ``英語``)."""
     try:
         name = Locale.parse(tag, sep="-").get_display_name(locale_of(language())) or tag
     except (UnknownLocaleError, ValueError):
@@ -152,7 +152,7 @@ def language_in_words(tag: str) -> str:
     return name[:1].upper() + name[1:]
 
 
-# --- days and times ---------------------------------------------------------------------------------
+# --- Dates and times ---
 
 
 def when(
@@ -162,45 +162,44 @@ def when(
     wanted: str | None = None,
     zone: str | None = None,
 ) -> Markup:
-    """A time in the reader's zone, which is named, machine-readable too; in the language *wanted*, if given.
+    """Format a date or time as a ``<time>`` element. A time includes the name of its zone.
 
-    With *zone* (an IANA name) it is written as clocks show it there.
-
-    *instant* is aware, or a plain date; a text is read as ISO 8601.
+    *instant* is an aware datetime, a date or an ISO 8601 string. *wanted* overrides the language, and *zone*
+    (an IANA name) the user's time zone.
     """
-    own = style()
+    date_style = style()
     if wanted or zone:
-        own = replace(own, language=wanted or own.language, zone=zone or own.zone)
+        date_style = replace(date_style, language=wanted or date_style.language, zone=zone or date_style.zone)
     if instant is None:
         return Markup("—")
     if isinstance(instant, str):
         instant = datetime.fromisoformat(instant) if "T" in instant else date.fromisoformat(instant)
     if not isinstance(instant, datetime):
-        text = write_day(instant, own, weekday=weekday)
+        text = write_day(instant, date_style, weekday=weekday)
         return Markup('<time datetime="{}">{}</time>').format(instant.isoformat(), text)
-    return _time(instant.astimezone(UTC), own, weekday=weekday)
+    return _time(instant.astimezone(UTC), date_style, weekday=weekday)
 
 
 @lru_cache(maxsize=4_096)
 def _time(instant: datetime, own: Style, *, weekday: bool) -> Markup:
-    text, short = write_instant(instant, own, weekday=weekday)
+    text, zone_name = write_instant(instant, own, weekday=weekday)
     return Markup('<time datetime="{}">{} <span class="zone">{}</span></time>').format(
-        instant.isoformat(timespec="seconds").replace("+00:00", "Z"), text, short
+        instant.isoformat(timespec="seconds").replace("+00:00", "Z"), text, zone_name
     )
 
 
 def plain(instant: datetime) -> str:
-    """A deadline as a part of a sentence: with weekday and zone, without markup."""
+    """Format a deadline as plain text, with weekday and time zone."""
     return " ".join(write_instant(instant, style(), weekday=True))
 
 
 def due(instant: datetime | date | str | None) -> Markup:
-    """A deadline: with its weekday."""
+    """Format a deadline as a ``<time>`` element, with its weekday."""
     return when(instant, weekday=True)
 
 
 def left(instant: datetime) -> str:
-    """How long it is until *instant*, in the largest unit that tells: “8 days left”, “passed”."""
+    """Return the time left until *instant* in days, hours or minutes: “8 days left”, or “passed”."""
     seconds = (instant - datetime.now(UTC)).total_seconds()
     if seconds <= 0:
         return str(gettext("passed"))
@@ -212,25 +211,25 @@ def left(instant: datetime) -> str:
     return str(ngettext("%(num)s minute left", "%(num)s minutes left", max(minutes, 1)))
 
 
-# --- other values -----------------------------------------------------------------------------------
+# --- Other values ---
 
 
 def short_digest(digest: str) -> Markup:
-    """A digest cut to what a person compares, with the whole of it in the title."""
+    """Abbreviate a digest to 12 characters, with the full value in the title attribute."""
     return Markup('<code class="digest" title="{}">{}…</code>').format(
         digest, digest.removeprefix("sha256:")[:12]
     )
 
 
 def together(parts: Iterable[Any]) -> Markup:
-    """A few things in one line, parted as the page's language does."""
-    return escape(gettext(", ")).join(finalize(one) for one in parts)
+    """Join *parts* with the list separator of the page's language."""
+    return escape(gettext(", ")).join(finalize(part) for part in parts)
 
 
 def paragraphs(text: str) -> Markup:
-    """Plain text with its line breaks, harmless."""
-    # All at once: line by line, a megabyte of line breaks from a stranger took seconds.
-    return Markup("<br>".join(str(escape(text)).splitlines()))  # noqa: S704 - escaped just here
+    """Escape plain text and convert its line breaks to ``<br>``."""
+    # Escape once, not per line: a megabyte of untrusted line breaks would take seconds.
+    return Markup("<br>".join(str(escape(text)).splitlines()))  # noqa: S704 - escaped on this line
 
 
 FILTERS: Final = {

@@ -1,4 +1,4 @@
-"""What was looked for, marked where it stands in a text, in whatever script it was typed."""
+"""Highlight search terms in a text, regardless of the script they were typed in."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from portal.core.normalization import Words, spans
 
 
 def marked(text: str, words: Words) -> Markup:
-    """*text*, harmless, with what *words* found in it between ``mark`` tags."""
+    """Escape *text* and wrap the matches of *words* in ``<mark>`` tags."""
     html, end = Markup(""), 0
     for start, stop in spans(text, words):
         html += escape(text[end:start]) + Markup("<mark>{}</mark>").format(text[start:stop])
@@ -19,5 +19,5 @@ def marked(text: str, words: Words) -> Markup:
 
 
 def company_marked(names: Mapping[str, str] | None, words: Words, *, line: Callable[..., Markup]) -> Markup:
-    """A company's line in two scripts (*line* of `portal.web.jinja.filters`), marked."""
+    """Format a company's names with the filter *line*, highlighting the matches of *words*."""
     return line(names, write=lambda text: marked(text, words))
