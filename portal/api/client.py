@@ -1,4 +1,4 @@
-"""A client of the API over HTTP, for the command line. It reaches no database."""
+"""An HTTP client of the API, for the command line. It does not use the database."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ from portal.lib.http_client import checked_url
 
 SECONDS: Final = 120
 PAUSES: Final = (0.5, 2.0)
-"""Seconds before each further try of a request that got no answer."""
+"""The delays, in seconds, before each retry of a request that got no response."""
 
 
-class Declined(Exception):  # noqa: N818 - it reads as what happened
-    """The portal has refused; the text is its own, a line for each problem."""
+class Declined(Exception):  # noqa: N818 - named for the event that it reports
+    """The server rejected the request. The message is the server's, with one line per error."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What the portal gave."""
+    """A response's body and ETag."""
 
     body: bytes
     etag: str
@@ -41,10 +41,11 @@ class Answer:
 
 
 class Client:
-    """Asks the portal at *url*: https, or http on this machine. No redirect takes the token elsewhere.
+    """A client of the portal at *url*, which must use HTTPS unless it is a loopback address.
 
-    With *client_id*, *secret* is an OAuth client's and gets an access token first. Everything raises
-    `Declined`, or `PortalError` where there is no answer.
+    Redirects are not followed, so the token is never sent elsewhere. With *client_id*, *secret* is an OAuth
+    client secret and is first exchanged for an access token. Methods raise `RequestRejected` for an error
+    response, and `PortalError` if there is no response.
     """
 
     def __init__(self, url: str, secret: str, client_id: str, language: str) -> None:
@@ -60,14 +61,14 @@ class Client:
     def ask(
         self, method: str, path: str, body: object = None, headers: Mapping[str, str] | None = None
     ) -> Answer:
-        """One operation. It may be sent again: give an ``Idempotency-Key`` with what changes something."""
+        """Send a request. It may be retried, so pass an ``Idempotency-Key`` with any write."""
         text = None if body is None else json.dumps(body)
         return self._send(
             method, PREFIX + path, text, {"Content-Type": "application/json", **(headers or {})}
         )
 
     def items(self, path: str, cursor: str | None = "") -> Iterator[Any]:
-        """A list from *cursor* to its end."""
+        """Yield the items of a paginated list, from *cursor* to the end."""
         while cursor is not None:
             page = self.ask("GET", f"{path}?{urlencode({'limit': MOST, 'cursor': cursor})}").json()
             yield from page["items"]
@@ -81,13 +82,13 @@ class Client:
                 time.sleep(pause)
             return self._once(method, path, body, headers)
         except (OSError, HTTPException, ValueError) as error:
-            # Its kind only: the text of a header that cannot be sent would show the token.
-            said = msg(
+            # Report only the type: the text of an invalid-header error would contain the token.
+            message = msg(
                 "%(address)s could not be asked (%(reason)s).",
                 address=self._url.netloc,
                 reason=type(error).__name__,
             )
-            raise PortalError(said) from error
+            raise PortalError(message) from error
 
     def _once(self, method: str, path: str, body: str | None, headers: Mapping[str, str]) -> Answer:
         connect = HTTPSConnection if self._url.scheme == "https" else HTTPConnection
@@ -101,10 +102,10 @@ class Client:
 
 
 def _told(data: bytes) -> str:
-    """The words of a problem (RFC 9457) or an error of OAuth; none of a proxy's page."""
+    """Format a problem response (RFC 9457) or an OAuth error. Return an empty string for anything else."""
     try:
         problem = json.loads(data)
-        places = (f"  {one['where']}: {one['what']}" for one in problem.get("problems", ()))
-        return "\n".join([problem.get("title") or problem["error"], *places])
+        field_errors = (f"  {error['where']}: {error['what']}" for error in problem.get("problems", ()))
+        return "\n".join([problem.get("title") or problem["error"], *field_errors])
     except (ValueError, AttributeError, KeyError):
         return ""

@@ -1,7 +1,7 @@
-"""The secretariat's tables as CSV or XLSX, over all campaigns, with the rights of whoever asks.
+"""Export the secretariat's tables as CSV or XLSX, across all campaigns, with the requester's rights.
 
-A table is a list of the API read to its end, so the two cannot differ. Works lists have exports of their
-own (`portal.works.exports`).
+Each table is an API list read to its last page, so the export and the API cannot differ. Works lists have
+their own exports (`portal.works.exports`).
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ EXPORT: Final = "api.export"
 
 @dataclass(frozen=True)
 class Table:
-    """The list ``list_<its name>``; asked for each row of the table ``within``, if it is part of one."""
+    """A table backed by the operation ``list_<name>``, called for each row of the parent table ``within``."""
 
     title: LazyMessage
     within: str | None = None
@@ -65,7 +65,10 @@ TABLES: Final = {
 
 
 def ask(session: Session, act: Actor, *, table: str, kind: str) -> str:
-    """Have a table of `TABLES` written as a file of a *kind* of `grid.TYPES`; the errand's id."""
+    """Enqueue a background task that exports a table, and return the task's id.
+
+    *table* is a key of `EXPORT_TABLES` and *kind* a key of `tabular.EXPORT_MEDIA_TYPES`.
+    """
     require_permission(act, Permission.table_export)
     return tasks.ask(
         session,
@@ -80,7 +83,7 @@ def ask(session: Session, act: Actor, *, table: str, kind: str) -> str:
 
 
 def exporter(house: Installation) -> Work:
-    """The worker's part of `ask`."""
+    """Return the handler of the task that `request_table_export` enqueues."""
 
     def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         table, kind = payload["table"], payload["kind"]
@@ -89,9 +92,9 @@ def exporter(house: Installation) -> Work:
         progress.step(1)
         headings = list(tabular.columns(OPERATIONS[f"list_{table}"].item, items))
         data = tabular.file(kind, table, headings, tabular.rows(headings, items))
-        said = msg_plural("The table has %(n)s row.", "The table has %(n)s rows.", len(items))
+        summary = msg_plural("The table has %(n)s row.", "The table has %(n)s rows.", len(items))
         return TaskResult(
-            lambda _session, _act: said,
+            lambda _session, _act: summary,
             File(house.passing.put(data), f"{table}.{kind}", tabular.TYPES[kind], len(data)),
         )
 
@@ -100,17 +103,21 @@ def exporter(house: Installation) -> Work:
 
 def _items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:
     operation, within = OPERATIONS[f"list_{table}"], TABLES[table].within
-    given = {"house": house} if "house" in operation.takes else {}
+    arguments = {"house": house} if "house" in operation.takes else {}
     for parts in (
-        [dict.fromkeys(operation.parts, one["id"]) for one in _items(act, within, house)] if within else [{}]
+        [dict.fromkeys(operation.parts, parent["id"]) for parent in _items(act, within, house)]
+        if within
+        else [{}]
     ):
-        yield from _all_pages(act, operation, given | parts)
+        yield from _all_pages(act, operation, arguments | parts)
 
 
-def _all_pages(act: Actor, operation: Operation, given: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+def _all_pages(act: Actor, operation: Operation, arguments: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     assert operation.paging is not None
     cursor: str | None = ""
     while cursor is not None:
-        page = db.read(operation.function, act, paging=operation.paging(limit=MOST, cursor=cursor), **given)
-        yield from (one.model_dump(mode="json") for one in page.items)
+        page = db.read(
+            operation.function, act, paging=operation.paging(limit=MOST, cursor=cursor), **arguments
+        )
+        yield from (item.model_dump(mode="json") for item in page.items)
         cursor = page.next_cursor

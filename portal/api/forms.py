@@ -1,4 +1,4 @@
-"""Forms of tokens, webhooks and exports."""
+"""Forms for API tokens, webhooks and exports."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from portal.web.forms import Form, StepUpForm
 
 
 class RevokeForm(StepUpForm):
-    """A token to be revoked."""
+    """Revoke a token."""
 
     permission = Permission.token_manage
 
 
 class TokenForm(StepUpForm):
-    """A new token, or OAuth client."""
+    """Create a token or an OAuth client."""
 
     permission = Permission.token_manage
     typed = ("scopes",)
@@ -36,20 +36,20 @@ class TokenForm(StepUpForm):
 
 
 class DisableForm(StepUpForm):
-    """An endpoint to be disabled."""
+    """Disable a webhook endpoint."""
 
     permission = Permission.webhook_manage
 
 
 class RotateForm(StepUpForm):
-    """Another secret for an endpoint."""
+    """Rotate a webhook endpoint's signing secret."""
 
     permission = Permission.webhook_manage
     at_once = BooleanField(_l("Others may know the old secret: end it at once"))
 
 
 class WebhookForm(StepUpForm):
-    """A new webhook endpoint."""
+    """Register a webhook endpoint."""
 
     permission = Permission.webhook_manage
     url = StringField(_l("Address that is called"), [InputRequired(), Length(max=2_000)])
@@ -57,11 +57,11 @@ class WebhookForm(StepUpForm):
 
 
 class ExportForm(Form):
-    """Which table, as what."""
+    """Choose a table and a file format to export."""
 
     table = SelectField(
         _l("Table"),
-        choices=lambda: [(name, one.title.render(language())) for name, one in exports.TABLES.items()],
+        choices=lambda: [(name, table.title.render(language())) for name, table in exports.TABLES.items()],
     )
     kind = RadioField(
         _l("Kind of file"), choices=[(kind, kind.upper()) for kind in tabular.TYPES], default="xlsx"

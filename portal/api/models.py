@@ -1,4 +1,4 @@
-"""Tokens of the API, and webhook endpoints with what was sent to them. Private to this room."""
+"""Database models of API tokens, stored responses and webhooks. Private to this package."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from portal.db import Base, Digest, Id, Instant, Json, append_only
 
 
 class TokenKind(StrEnum):
-    """Where a secret is taken: by the API, for an access token of OAuth, or in a calendar's address."""
+    """What a secret is accepted for: API calls, obtaining an OAuth access token, or a calendar feed."""
 
     bearer = "bearer"
     client = "client"
@@ -21,7 +21,7 @@ class TokenKind(StrEnum):
 
 
 class ApiToken(Base):
-    """A key for a program. The token itself is not kept: only who holds it can use it."""
+    """A credential of an API client. Only the token's hash is stored."""
 
     __tablename__ = "api_token"
 
@@ -41,7 +41,7 @@ class ApiToken(Base):
 
 
 class AccessToken(Base):
-    """What an OAuth client gets for its secret, for a short while."""
+    """A short-lived OAuth access token, issued in exchange for a client secret."""
 
     __tablename__ = "api_access_token"
 
@@ -52,7 +52,7 @@ class AccessToken(Base):
 
 
 class KeptAnswer(Base):
-    """The answer to a request that may come again."""
+    """A response stored under an idempotency key, for replay."""
 
     __tablename__ = "api_answer"
 
@@ -64,7 +64,7 @@ class KeptAnswer(Base):
 
 
 class WebhookEndpoint(Base):
-    """An address that is told of log entries, with the secret that its calls are signed with."""
+    """A URL that is notified of log entries, with its signing secret."""
 
     __tablename__ = "webhook_endpoint"
 
@@ -82,7 +82,7 @@ class WebhookEndpoint(Base):
 
 
 class WebhookAttempt(Base):
-    """One call that was tried, and what came of it."""
+    """One webhook delivery attempt and its outcome."""
 
     __tablename__ = "webhook_attempt"
 

@@ -1,4 +1,4 @@
-"""The description of the API (OpenAPI 3.1), written from its operations and their shapes."""
+"""Generate the OpenAPI 3.1 document from the operations and their schemas."""
 
 from __future__ import annotations
 
@@ -36,14 +36,14 @@ _REFUSALS: Final = {
 
 
 class Fault(ResponseModel):
-    """One thing that is wrong with a request."""
+    """One validation error in a request."""
 
     where: str
     what: str
 
 
 class Problem(ResponseModel):
-    """A refusal (RFC 9457), in the language of Accept-Language."""
+    """An error response (RFC 9457), in the language of Accept-Language."""
 
     type: Annotated[str, Field(description="What follows `#` is a code that programs can rely on.")]
     status: int
@@ -53,7 +53,7 @@ class Problem(ResponseModel):
 
 
 class _Untitled(GenerateJsonSchema):
-    """Generators name classes after titles, and two fields of one name would be one class."""
+    """Omits field titles: code generators name classes after them, so equal field names would collide."""
 
     def field_title_should_be_set(self, _schema: Any) -> bool:
         return False
@@ -61,20 +61,28 @@ class _Untitled(GenerateJsonSchema):
 
 @cache
 def document() -> Json:
-    """The whole description, as JSON. It is the same in every installation."""
-    shapes = [Problem, *(shape for one in OPERATIONS.values() for shape in (one.body, one.answer) if shape)]
-    found, schemas = models_json_schema(
-        [(shape, "validation") for shape in dict.fromkeys(shapes)],
+    """Return the OpenAPI document. It is the same for every installation."""
+    models = [
+        Problem,
+        *(
+            model
+            for operation in OPERATIONS.values()
+            for model in (operation.body, operation.answer)
+            if model
+        ),
+    ]
+    references_by_mode, schemas = models_json_schema(
+        [(model, "validation") for model in dict.fromkeys(models)],
         ref_template="#/components/schemas/{model}",
         schema_generator=_Untitled,
     )
-    references: References = {shape: reference for (shape, _mode), reference in found.items()}
+    references: References = {model: reference for (model, _mode), reference in references_by_mode.items()}
     paths: dict[str, Json] = {}
     for group in GROUPS:
-        for one in group.operations:
-            paths.setdefault(one.path, {})[one.method.lower()] = {
+        for operation in group.operations:
+            paths.setdefault(operation.path, {})[operation.method.lower()] = {
                 "tags": [group.name],
-                **_operation(one, references),
+                **_operation(operation, references),
             }
     problem = {"application/problem+json": {"schema": references[Problem]}}
     return {
@@ -105,89 +113,103 @@ def _schemes() -> Json:
     }
 
 
-def _operation(one: Operation, references: References) -> Json:
-    refusals = {str(status): {"$ref": f"#/components/responses/{status}"} for status in _refusals(one)}
-    described: Json = {
-        "operationId": one.name,
-        "summary": str(one.summary),
-        "description": inspect.getdoc(one.function),
-        "security": [{scheme: [one.scope.value]} for scheme in _schemes()] if one.scope else [],
-        "parameters": list(_parameters(one)),
-        "responses": {str(one.status): _success(one, references), **refusals},
+def _operation(operation: Operation, references: References) -> Json:
+    errors = {str(status): {"$ref": f"#/components/responses/{status}"} for status in _refusals(operation)}
+    spec: Json = {
+        "operationId": operation.name,
+        "summary": str(operation.summary),
+        "description": inspect.getdoc(operation.function),
+        "security": [{scheme: [operation.scope.value]} for scheme in _schemes()] if operation.scope else [],
+        "parameters": list(_parameters(operation)),
+        "responses": {str(operation.status): _success(operation, references), **errors},
     }
-    if one.body:
-        described["requestBody"] = {
+    if operation.body:
+        spec["requestBody"] = {
             "required": True,
-            "content": {"application/json": {"schema": references[one.body]}},
+            "content": {"application/json": {"schema": references[operation.body]}},
         }
-    if one.method == "GET" and one.answer:
-        described["responses"]["304"] = {"description": "It is still what If-None-Match names."}
-    return described
+    if operation.method == "GET" and operation.answer:
+        spec["responses"]["304"] = {"description": "It is still what If-None-Match names."}
+    return spec
 
 
-def _parameters(one: Operation) -> Iterator[Json]:
-    for name, shape in one.parts.items():
+def _parameters(operation: Operation) -> Iterator[Json]:
+    for name, adapter in operation.parts.items():
         yield {
             "name": name,
             "in": "path",
             "required": True,
-            "schema": shape.json_schema(),
+            "schema": adapter.json_schema(),
         }
-    if one.paging:
-        for name, schema in one.paging.model_json_schema(schema_generator=_Untitled)["properties"].items():
+    if operation.paging:
+        for name, schema in operation.paging.model_json_schema(schema_generator=_Untitled)[
+            "properties"
+        ].items():
             yield {"name": name, "in": "query", "schema": schema}
-    if one.edits:
-        said = "The ETag of a GET of this address; `*` changes whatever is there."
-        yield {"name": "If-Match", "in": "header", "required": True, "description": said, "schema": _TEXT}
-    if one.writes:
-        said = "Sent again with the same request within 24 hours, it gets the first answer and does nothing."
+    if operation.edits:
+        description = "The ETag of a GET of this address; `*` changes whatever is there."
+        yield {
+            "name": "If-Match",
+            "in": "header",
+            "required": True,
+            "description": description,
+            "schema": _TEXT,
+        }
+    if operation.writes:
+        description = (
+            "Sent again with the same request within 24 hours, it gets the first answer and does nothing."
+        )
         yield {
             "name": "Idempotency-Key",
             "in": "header",
-            "description": said,
+            "description": description,
             "schema": {**_TEXT, "pattern": KEY},
         }
 
 
-def _success(one: Operation, references: References) -> Json:
-    if one.status == 204:
+def _success(operation: Operation, references: References) -> Json:
+    if operation.status == 204:
         return {"description": "It is done."}
-    if one.answer is None:
+    if operation.answer is None:
         return {
             "description": "The file.",
             "content": {"application/octet-stream": {"schema": {**_TEXT, "format": "binary"}}},
         }
     headers: Json = {"ETag": {"required": True, "schema": _TEXT}}
-    if one.creates:
+    if operation.creates:
         headers["Location"] = {"required": True, "schema": _TEXT}
-    if one.writes:
+    if operation.writes:
         headers["Idempotent-Replayed"] = {"description": "`true` on an answer given before.", "schema": _TEXT}
     return {
-        "description": inspect.getdoc(one.answer),
+        "description": inspect.getdoc(operation.answer),
         "headers": headers,
-        "content": {"application/json": {"schema": references[one.answer]}},
-        "links": _links(one),
+        "content": {"application/json": {"schema": references[operation.answer]}},
+        "links": _links(operation),
     }
 
 
-def _links(one: Operation) -> Json:
-    """What can be done next: with what was made, and at the same address with the version that was read."""
+def _links(operation: Operation) -> Json:
+    """Return the OpenAPI links: operations on the created resource, and others on the same path."""
     links: Json = {}
     for other in OPERATIONS.values():
-        if one.creates and len(other.parts) == 1 and other.path.startswith(one.creates.removesuffix("id}")):
-            given = dict.fromkeys(other.parts, "$response.body#/id")
-        elif one.parts and other.path == one.path and other is not one:
-            given = {name: f"$request.path.{name}" for name in one.parts}
-            given |= {"header.If-Match": "$response.header.ETag"} if other.edits else {}
+        if (
+            operation.creates
+            and len(other.parts) == 1
+            and other.path.startswith(operation.creates.removesuffix("id}"))
+        ):
+            parameters = dict.fromkeys(other.parts, "$response.body#/id")
+        elif operation.parts and other.path == operation.path and other is not operation:
+            parameters = {name: f"$request.path.{name}" for name in operation.parts}
+            parameters |= {"header.If-Match": "$response.header.ETag"} if other.edits else {}
         else:
             continue
-        links[other.name] = {"operationId": other.name, "parameters": given}
+        links[other.name] = {"operationId": other.name, "parameters": parameters}
     return links
 
 
-def _refusals(one: Operation) -> Iterator[int]:
+def _refusals(operation: Operation) -> Iterator[int]:
     yield from (400, 404, 429, 503)
-    yield from (401, 403) if one.scope else ()
-    yield from (413, 415, 422) if one.body else ()
-    yield from (409, 422) if one.writes else ()
-    yield from (412, 428) if one.edits else ()
+    yield from (401, 403) if operation.scope else ()
+    yield from (413, 415, 422) if operation.body else ()
+    yield from (409, 422) if operation.writes else ()
+    yield from (412, 428) if operation.edits else ()

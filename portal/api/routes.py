@@ -1,6 +1,6 @@
-"""The operations as routes: token, scope, shapes, versions and repetitions, the same way for all of them.
+"""Serve the API operations as Flask routes, with authentication, validation, ETags and idempotency.
 
-To the sessions of the pages these routes are public: a cookie opens nothing here.
+The routes are declared public because they do not use the web session: a cookie grants no access here.
 """
 
 from __future__ import annotations
@@ -37,20 +37,20 @@ bp = Blueprint("v1", __name__)
 
 
 class ScopeNeeded(Forbidden):
-    """The token is good, but not for this (RFC 6750 §3.1)."""
+    """The token is valid but lacks the required scope (RFC 6750 §3.1)."""
 
     code = "insufficient-scope"
 
 
 class NoJson(PortalError):
-    """The body is of another media type."""
+    """The request body is not ``application/json``."""
 
     status: ClassVar[int] = 415
     code: ClassVar[str] = "json-needed"
 
 
 class VersionNeeded(PortalError):
-    """An edit does not say what it edits (RFC 6585 §3)."""
+    """An update was sent without ``If-Match`` (RFC 6585 §3)."""
 
     status: ClassVar[int] = 428
     code: ClassVar[str] = "if-match-needed"
@@ -58,13 +58,13 @@ class VersionNeeded(PortalError):
 
 @public(bp, PREFIX + "/openapi.json")
 def description() -> Response:
-    """The OpenAPI document."""
+    """Return the OpenAPI document."""
     return jsonify(openapi.document())
 
 
 @public(bp, TOKEN_PATH, ("POST",), most_bytes=10_000)
 def access_token() -> Response:
-    """An access token for an OAuth client."""
+    """Issue an access token to an OAuth client."""
     from portal.api.auth import oauth
 
     return oauth.token_response()
@@ -79,13 +79,13 @@ def _serve(operation: Operation, parts: dict[str, str]) -> Response:
     use_case = partial(operation.function, **parsing.path(operation.parts, parts), **_arguments(operation))
     if caller and operation.writes:
         return _write(operation, caller, key, use_case)
-    found = db.read(use_case, act)
-    if isinstance(found, Download):
-        data = current_app.extensions["rensho-house"].files.get(found.digest)
+    result = db.read(use_case, act)
+    if isinstance(result, Download):
+        data = current_app.extensions["rensho-house"].files.get(result.digest)
         return Response(
-            data, mimetype="application/octet-stream", headers={"Content-Disposition": as_file(found.name)}
+            data, mimetype="application/octet-stream", headers={"Content-Disposition": as_file(result.name)}
         )
-    return _json(operation, json_text(found))
+    return _json(operation, json_text(result))
 
 
 def _caller(operation: Operation) -> Caller:
@@ -97,21 +97,21 @@ def _caller(operation: Operation) -> Caller:
 
 
 def _arguments(operation: Operation) -> dict[str, Any]:
-    """What the operation's function asks for besides the parts of its path."""
-    found: dict[str, Any] = {}
+    """Return the arguments of the operation's function, other than its path parameters."""
+    arguments: dict[str, Any] = {}
     if operation.edits:
         if "If-Match" not in request.headers:
             raise VersionNeeded(msg("Send the ETag of what you read in the header If-Match."))
-        found["if_match"] = IfMatch(request.if_match.contains)
+        arguments["if_match"] = IfMatch(request.if_match.contains)
     if operation.body:
         if not request.is_json:
             raise NoJson(msg("Send JSON, with the header Content-Type: application/json."))
-        found["body"] = parsing.body(operation.body, request.get_data())
+        arguments["body"] = parsing.body(operation.body, request.get_data())
     if operation.paging:
-        found["paging"] = parsing.query(operation.paging, request.args.to_dict(flat=False))
+        arguments["paging"] = parsing.query(operation.paging, request.args.to_dict(flat=False))
     if "house" in operation.takes:
-        found["house"] = current_app.extensions["rensho-house"]
-    return found
+        arguments["house"] = current_app.extensions["rensho-house"]
+    return arguments
 
 
 def _key(caller: Caller) -> idempotency.Key | None:
@@ -120,8 +120,8 @@ def _key(caller: Caller) -> idempotency.Key | None:
         return None
     if not re.fullmatch(KEY, text):
         raise parsing.Malformed([FieldError("Idempotency-Key", parsing.unfit(KEY))])
-    asked = digest_of([request.method, request.path, digest_bytes(request.get_data())])
-    return idempotency.Key(caller.token_id, text, asked)
+    request_digest = digest_of([request.method, request.path, digest_bytes(request.get_data())])
+    return idempotency.Key(caller.token_id, text, request_digest)
 
 
 def _write(
@@ -130,14 +130,14 @@ def _write(
     key: idempotency.Key | None,
     use_case: Callable[[Session, Actor], Any],
 ) -> Response:
-    """The act, the entry that says by which token, and the kept answer: one transaction."""
+    """Run the action, log which token was used and store the response, in one transaction."""
 
     def do(session: Session, act: Actor) -> str:
-        shown = use_case(session, act)
+        result = use_case(session, act)
         log.append(session, act, "api:token:used", caller.token_id, {"operation": operation.name})
-        return "" if shown is None else json_text(shown)
+        return "" if result is None else json_text(result)
 
-    @wraps(operation.function)  # the metrics count use cases by name
+    @wraps(operation.function)  # Metrics label use cases by function name.
     def once(session: Session, act: Actor) -> tuple[str, bool]:
         return (
             idempotency.once(session, act, key, partial(do, session, act))
@@ -148,7 +148,7 @@ def _write(
     try:
         text, is_repeated = db.run(once, caller.act)
     except StaleDataError as error:
-        if operation.edits:  # it moved between our look and the room's lock
+        if operation.edits:  # The resource changed between the If-Match check and the service's lock.
             raise Moved from error
         raise
     response = _json(operation, text)
@@ -177,7 +177,7 @@ def _challenge(response: Response) -> Response:
 
 @bp.record_once
 def _no_form_token(state: BlueprintSetupState) -> None:
-    # No cookie counts here, so there is nothing that a forged request could borrow.
+    # These routes ignore cookies, so cross-site request forgery does not apply.
     state.app.extensions["csrf"].exempt(bp)
 
 

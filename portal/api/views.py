@@ -1,4 +1,4 @@
-"""Pages around the API: what it offers, tokens, webhooks, exports, the calendar's address."""
+"""Web pages for the API: documentation, tokens, webhooks, exports and the calendar feed."""
 
 from __future__ import annotations
 
@@ -42,7 +42,10 @@ def _settings() -> Settings:
 
 
 def _made(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldError], int]:
-    """The secret that a sent form makes, what is wrong, the status. No redirect: it is shown only once."""
+    """Process a form that creates a secret. Return the result, the errors and the HTTP status.
+
+    The caller renders the result instead of redirecting, because the secret is shown only once.
+    """
     if not form.validate_on_submit():
         return None, (), 422 if form.errors else 200
     try:
@@ -55,16 +58,16 @@ def _made(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldEr
 
 @public(bp, "/api/docs")
 def docs() -> ResponseReturnValue:
-    """What the API offers."""
+    """Show the API reference."""
     return render_template("api/docs.html", groups=GROUPS, base=_settings().base_url + PREFIX)
 
 
-# --- tokens ---------------------------------------------------------------------------------------
+# --- Tokens ---
 
 
 @route(bp, "/api/tokens", Permission.token_manage, methods=("GET", "POST"))
 def tokens_() -> ResponseReturnValue:
-    """The tokens, and a new one."""
+    """List the tokens, and create a new one."""
     form = TokenForm().binds("new")
 
     def make() -> tokens.Made:
@@ -73,15 +76,15 @@ def tokens_() -> ResponseReturnValue:
             form.prove(),
             name=form.name.data,
             valid_for=timedelta(days=form.days.data),
-            scopes=[Scope(one) for one in form.scopes.data or ()],
+            scopes=[Scope(value) for value in form.scopes.data or ()],
             client=form.client.data,
         )
 
-    made, problems, status = _made(form, make)
+    created, problems, status = _made(form, make)
     return render_template(
         "api/tokens.html",
-        form=TokenForm(formdata=None).binds("new") if made else form,
-        made=made,
+        form=TokenForm(formdata=None).binds("new") if created else form,
+        made=created,
         problems=problems,
         tokens=db.read(tokens.tokens, current_actor()),
         revoke=RevokeForm(formdata=None).binds,
@@ -91,17 +94,17 @@ def tokens_() -> ResponseReturnValue:
 
 @route(bp, "/api/tokens/<token_id>/revoke", Permission.token_manage, methods=("POST",))
 def revoke(token_id: str) -> ResponseReturnValue:
-    """Make a token useless."""
+    """Revoke a token."""
     db.run(tokens.revoke, RevokeForm().binds(token_id).prove(), token_id=token_id)
     return flash_and_redirect(msg("The token is revoked."), ".tokens")
 
 
-# --- webhooks -------------------------------------------------------------------------------------
+# --- Webhooks ---
 
 
 @route(bp, "/api/webhooks", Permission.webhook_manage, methods=("GET", "POST"))
 def webhooks_() -> ResponseReturnValue:
-    """The webhook endpoints, and a new one."""
+    """List the webhook endpoints, and register a new one."""
     form = WebhookForm().binds("new")
 
     def make() -> str:
@@ -110,11 +113,11 @@ def webhooks_() -> ResponseReturnValue:
             webhooks.register, form.prove(), url=form.url.data, kinds=kinds, secret_key=_settings().secrets
         )
 
-    made, problems, status = _made(form, make)
+    secret, problems, status = _made(form, make)
     return render_template(
         "api/webhooks.html",
-        form=WebhookForm(formdata=None).binds("new") if made else form,
-        made=made,
+        form=WebhookForm(formdata=None).binds("new") if secret else form,
+        made=secret,
         problems=problems,
         endpoints=db.read(webhooks.endpoints, current_actor()),
         disable=DisableForm(formdata=None).binds,
@@ -123,7 +126,7 @@ def webhooks_() -> ResponseReturnValue:
 
 @route(bp, "/api/webhooks/<endpoint_id>", Permission.webhook_manage, methods=("GET", "POST"))
 def webhook(endpoint_id: str) -> ResponseReturnValue:
-    """One endpoint: its calls, and another secret for it."""
+    """Show an endpoint's delivery attempts, and rotate its secret."""
     form, act = RotateForm().binds(webhooks.ROTATE, endpoint_id), current_actor()
 
     def make() -> str:
@@ -135,11 +138,11 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
             secret_key=_settings().secrets,
         )
 
-    made, problems, status = _made(form, make)
+    secret, problems, status = _made(form, make)
     return render_template(
         "api/webhook.html",
         form=form,
-        made=made,
+        made=secret,
         problems=problems,
         endpoint=db.read(webhooks.endpoint, act, endpoint_id=endpoint_id),
         calls=db.read(delivery.attempts, act, endpoint_id=endpoint_id, page=whole_number("page", 1)),
@@ -149,53 +152,53 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
 
 @route(bp, "/api/webhooks/<endpoint_id>/replay", Permission.webhook_replay, methods=("POST",))
 def replay(endpoint_id: str) -> ResponseReturnValue:
-    """Call again: for one attempt's entry, or for all that were given up."""
+    """Redeliver one attempt's log entry, or all that have permanently failed."""
     count = db.run(
         delivery.replay, current_actor(), endpoint_id=endpoint_id, attempt_id=request.form.get("attempt")
     )
-    said = msg_plural("%(n)s call is made again.", "%(n)s calls are made again.", count)
-    return flash_and_redirect(said, ".webhook", endpoint_id=endpoint_id)
+    message = msg_plural("%(n)s call is made again.", "%(n)s calls are made again.", count)
+    return flash_and_redirect(message, ".webhook", endpoint_id=endpoint_id)
 
 
 @route(bp, "/api/webhooks/<endpoint_id>/disable", Permission.webhook_manage, methods=("POST",))
 def disable(endpoint_id: str) -> ResponseReturnValue:
-    """Call an endpoint no more."""
+    """Disable a webhook endpoint."""
     db.run(webhooks.disable, DisableForm().binds(endpoint_id).prove(), endpoint_id=endpoint_id)
     return flash_and_redirect(msg("The endpoint is disabled."), ".webhooks")
 
 
-# --- exports and the calendar ---------------------------------------------------------------------
+# --- Exports and calendar feed ---
 
 
 @route(bp, "/exports", Permission.table_export, methods=("GET", "POST"))
 def exports() -> ResponseReturnValue:
-    """Have a table written."""
+    """Show the export form, and start a table export."""
     form = ExportForm()
     if not form.validate_on_submit():
         return render_template("api/exports.html", form=form), 422 if form.errors else 200
-    errand_id = db.run(api_exports.ask, current_actor(), table=form.table.data, kind=form.kind.data)
-    return redirect(url_for("errands.show", errand_id=errand_id), 303)
+    task_id = db.run(api_exports.ask, current_actor(), table=form.table.data, kind=form.kind.data)
+    return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
 @route(bp, "/calendar", Permission.calendar_subscribe, methods=("GET", "POST"))
 def calendar() -> ResponseReturnValue:
-    """The address at which a calendar program follows this seat's deadlines."""
-    act, address = current_actor(), None
+    """Show or create the URL of the seat's calendar feed."""
+    act, feed_url = current_actor(), None
     if request.method == "POST":
-        address = _settings().base_url + url_for(".feed", token=db.run(tokens.subscribe, act).secret)
-    return render_template("api/calendar.html", address=address, feed=db.read(tokens.subscription, act))
+        feed_url = _settings().base_url + url_for(".feed", token=db.run(tokens.subscribe, act).secret)
+    return render_template("api/calendar.html", address=feed_url, feed=db.read(tokens.subscription, act))
 
 
 @route(bp, "/calendar/end", Permission.calendar_subscribe, methods=("POST",))
 def end_feed() -> ResponseReturnValue:
-    """Make that address useless."""
+    """Revoke the URL of the seat's calendar feed."""
     db.run(tokens.unsubscribe, current_actor())
     return flash_and_redirect(msg("The address of your calendar works no more."), ".calendar")
 
 
 @public(bp, "/calendar/<token>.ics")
 def feed(token: str) -> ResponseReturnValue:
-    """The deadlines of the seat whose secret is in the address: calendar programs cannot sign in."""
+    """Serve a seat's deadlines as iCalendar. The token is in the URL because calendar apps cannot sign in."""
     try:
         act = enter(current_actor(), token, TokenKind.calendar).act
     except tokens.TokenNeeded:

@@ -1,1 +1,1 @@
-"""Tokens, bearer authentication, OAuth 2."""
+"""API authentication: tokens, bearer authentication and OAuth 2."""

@@ -1,4 +1,4 @@
-"""From a secret in a request to who calls: counted where it is wrong, noted where it is right."""
+"""Authenticate API tokens, rate limiting failed attempts and recording successful use."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ from portal.identity import rate_limits
 
 
 def enter(act: Actor, secret: str, kind: TokenKind) -> tokens.Caller:
-    """Whose *secret* it is. Raises `TokenNeeded`; `TooMany` instead after many wrong ones from one place.
+    """Return the caller that *secret* belongs to.
 
-    A right one never waits: it cannot be guessed, and calendar services ask for many from one address.
+    Raises `InvalidTokenError`, or `RateLimitExceeded` after many failures from one IP address. A valid token
+    is never rate limited: it cannot be guessed, and calendar services fetch many feeds from one IP address.
     """
     if not secret:
         raise tokens.TokenNeeded
@@ -20,7 +21,8 @@ def enter(act: Actor, secret: str, kind: TokenKind) -> tokens.Caller:
         caller = db.read(tokens.caller, act, secret=secret, kind=kind)
     except tokens.TokenNeeded:
         limits = rate_limits.limits("api-token", act)
-        db.read(rate_limits.check, act, limits=limits)  # who has to wait does not get at the writers' lock
+        # Check read-only first, so that a blocked client never takes the write lock.
+        db.read(rate_limits.check, act, limits=limits)
         db.run(rate_limits.enter, act, limits=limits)
         raise
     if not caller.is_noted:

@@ -1,4 +1,4 @@
-"""The client credentials grant of OAuth 2 (RFC 6749 §4.4), by Authlib. There is no other grant."""
+"""The OAuth 2 client credentials grant (RFC 6749 §4.4), using Authlib. No other grant is supported."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from portal.web.context import current_actor
 
 _METHODS: Final = ("client_secret_basic", "client_secret_post")
 
-# At the level below, Authlib writes each token that it issues into the log.
+# At DEBUG level, Authlib logs every token that it issues.
 logging.getLogger(ClientCredentialsGrant.__module__).setLevel(logging.INFO)
 
 
@@ -29,7 +29,7 @@ class _Grant(ClientCredentialsGrant):  # type: ignore[misc]  # authlib ships no 
 
 
 class _Client:
-    """What Authlib asks of a client. It is looked up by its secret: an id alone tells nothing."""
+    """Authlib's client interface. The client is looked up by its secret, so an id alone reveals nothing."""
 
     def __init__(self, client_id: str) -> None:
         self.id, self.scopes = client_id, frozenset[str]()
@@ -49,9 +49,9 @@ class _Client:
         return grant_type == "client_credentials"
 
     def get_allowed_scope(self, scope: str | None) -> str | None:
-        """What is asked for, without that all that the client has; None refuses (§3.3)."""
-        wanted = frozenset((scope or "").split()) or self.scopes
-        return " ".join(sorted(wanted)) if wanted <= self.scopes else None
+        """Return the requested scopes (default: all of the client's), or None to reject them (§3.3)."""
+        requested = frozenset((scope or "").split()) or self.scopes
+        return " ".join(sorted(requested)) if requested <= self.scopes else None
 
 
 def _keep(token: Mapping[str, Any], request: Any) -> None:
@@ -60,7 +60,10 @@ def _keep(token: Mapping[str, Any], request: Any) -> None:
 
 
 def token_response() -> Response:
-    """The answer to the present request: an access token (§5.1) or an error (§5.2). Raises `TooMany`."""
+    """Respond to a token request with an access token (§5.1) or an error (§5.2).
+
+    Raises `RateLimitExceeded` after too many failed attempts.
+    """
     server = AuthorizationServer(query_client=_Client, save_token=_keep)
     server.register_grant(_Grant)
     seconds = int(tokens.ACCESS.total_seconds())
@@ -69,8 +72,8 @@ def token_response() -> Response:
     )
     try:
         answer = server.create_token_response()
-    except OAuth2Error as error:  # plain HTTP
+    except OAuth2Error as error:  # Raised for plain HTTP.
         answer = server.handle_error_response(None, error)
-    except ValueError:  # Authlib lets it out for credentials that are no UTF-8, and odd names of grants
+    except ValueError:  # Authlib raises this for non-UTF-8 credentials and malformed grant types.
         answer = server.handle_error_response(None, InvalidRequestError())
     return cast("Response", answer)

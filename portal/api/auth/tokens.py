@@ -1,8 +1,8 @@
-"""Secrets with which a program acts from one seat: tokens, OAuth clients, addresses of calendars.
+"""API credentials that act for one seat: bearer tokens, OAuth clients and calendar feed URLs.
 
-Each is 256 random bits, shown once; only its hash is kept, so a copy of the database lets nobody in.
-It has the roles that its seat has at the moment of use, and never a proof of identity: so it can do
-nothing that binds (`portal.core.permissions.POLICY`).
+A secret is 256 random bits and is shown once. Only its hash is stored, so a copy of the database grants no
+access. A token has the roles of its seat at the time of use. It never carries a step-up proof, so it cannot
+perform binding actions (`portal.core.permissions.POLICY`).
 """
 
 from __future__ import annotations
@@ -30,18 +30,21 @@ from portal.identity import service as identity
 from portal.members import service as members
 
 PREFIX: Final = "rensho_"
-"""So that a leaked token is recognised by scanners of source code."""
+"""Lets secret scanners recognize a leaked token."""
 LONGEST: Final = timedelta(days=366)
 ACCESS: Final = timedelta(hours=1)
-"""How long an access token of OAuth is good."""
+"""The lifetime of an OAuth access token."""
 NOTED_EVERY: Final = timedelta(minutes=1)
-"""How exact the time of the last use is: a program that reads does not write with each request."""
+"""The resolution of the last-used time, which avoids a database write on every read request."""
 _TAKEN_BACK: Final = identity.taken_back_since(ApiToken.created_by, ApiToken.created_at)
-"""Whoever was in the account until then may have made the token."""
+"""Matches tokens that predate a credential reset or a disabling of their account.
+
+An intruder may have created them.
+"""
 
 
 class TokenNeeded(PortalError):
-    """The request carries no token, or one that is unknown, revoked or past its time."""
+    """The token is missing, unknown, revoked or expired."""
 
     status: ClassVar[int] = 401
     code: ClassVar[str] = "token-needed"
@@ -54,7 +57,7 @@ class TokenNeeded(PortalError):
 
 @dataclass(frozen=True)
 class Made:
-    """A new secret, which cannot be read again; ``id`` is an OAuth client's ``client_id``."""
+    """A new token with its secret, which cannot be retrieved later. ``id`` is the OAuth ``client_id``."""
 
     id: str
     kind: TokenKind
@@ -63,7 +66,7 @@ class Made:
 
 @dataclass(frozen=True)
 class TokenView:
-    """A token as people see it: never the secret. ``works``: whether it would be taken now."""
+    """A token without its secret. ``works`` is True if it would be accepted now."""
 
     id: str
     kind: TokenKind
@@ -78,7 +81,7 @@ class TokenView:
 
 @dataclass(frozen=True)
 class Caller:
-    """A program that has shown its secret. ``is_noted``: whether its last use is written down already."""
+    """An authenticated API client. ``is_noted`` is True if its last-used time is up to date."""
 
     token_id: str
     act: Actor
@@ -86,7 +89,7 @@ class Caller:
     is_noted: bool
 
 
-# --- people ---------------------------------------------------------------------------------------
+# --- Token management ---
 
 
 def create(
@@ -98,7 +101,10 @@ def create(
     scopes: Collection[Scope],
     client: bool = False,
 ) -> Made:
-    """A token, or an OAuth *client*, of the seat acted from, for at most 366 days. Raises `ValidationError`."""
+    """Create a bearer token, or an OAuth *client*, for the actor's seat.
+
+    Raises `ValidationError` for an invalid name, no scopes or a lifetime of more than 366 days.
+    """
     require_permission(act, Permission.token_manage, about=about_typed(step_up_binding("new"), scopes))
     if not name.strip() or len(name) > 200:
         raise ValidationError(
@@ -116,7 +122,10 @@ def create(
 
 
 def revoke(session: Session, act: Actor, *, token_id: str) -> None:
-    """Make one's own token useless; an administrator anybody's. Raises `NotFound`, `Conflict` if it is."""
+    """Revoke one of the actor's tokens. An administrator may revoke anyone's.
+
+    Raises `NotFound`, or `Conflict` if the token is already revoked.
+    """
     require_permission(act, Permission.token_manage, about=step_up_binding(token_id))
     row = db.lock(session, ApiToken, token_id)
     if row.created_by != act.person_id and not _oversees(act):
@@ -127,7 +136,7 @@ def revoke(session: Session, act: Actor, *, token_id: str) -> None:
 
 
 def tokens(session: Session, act: Actor) -> tuple[TokenView, ...]:
-    """One's own tokens and clients, for an administrator everybody's; the newest first."""
+    """Return the actor's tokens and OAuth clients, newest first. An administrator sees everyone's."""
     require_permission(act, Permission.token_manage, to_look=True)
     query = sa.select(ApiToken).where(ApiToken.kind != TokenKind.calendar).order_by(ApiToken.id.desc())
     if not _oversees(act):
@@ -136,30 +145,30 @@ def tokens(session: Session, act: Actor) -> tuple[TokenView, ...]:
 
 
 def subscribe(session: Session, act: Actor) -> Made:
-    """The secret for the address of this seat's calendar, good for a year; the one before ends."""
+    """Create the seat's calendar feed token, valid for a year, and revoke the previous one."""
     unsubscribe(session, act)
     return _add(session, act, TokenKind.calendar, "", LONGEST, ())
 
 
 def unsubscribe(session: Session, act: Actor) -> None:
-    """End the address of this seat's calendar, if there is one."""
+    """Revoke the seat's calendar feed token, if it has one."""
     for row in session.scalars(_calendars(session, act)).all():
         _revoke(session, act, row)
 
 
 def subscription(session: Session, act: Actor) -> TokenView | None:
-    """The address of this seat's calendar, while it works."""
+    """Return the seat's calendar feed token, or None if it has no unexpired, unrevoked one."""
     row = session.scalars(_calendars(session, act)).first()
     return _view(session, act, row) if row else None
 
 
-# --- programs -------------------------------------------------------------------------------------
+# --- Authentication ---
 
 
 def caller(session: Session, act: Actor, *, secret: str, kind: TokenKind = TokenKind.bearer) -> Caller:
-    """Who shows this *secret* of this *kind*; *act* says when and from where. Raises `TokenNeeded`.
+    """Resolve *secret* to its caller. *act* supplies the request's time and origin.
 
-    An access token of OAuth is a bearer token, for as long as its client is good.
+    An OAuth access token counts as a bearer token while its client is valid. Raises `InvalidTokenError`.
     """
     digest = digest_bytes(secret.encode())
     row = session.scalar(sa.select(ApiToken).where(ApiToken.token_hash == digest, ApiToken.kind == kind))
@@ -184,12 +193,15 @@ def caller(session: Session, act: Actor, *, secret: str, kind: TokenKind = Token
 
 
 def note_use(session: Session, act: Actor, *, token_id: str) -> None:
-    """Write down that it is used now."""
+    """Update the token's last-used time."""
     session.execute(sa.update(ApiToken).where(ApiToken.id == token_id).values(last_used_at=act.at))
 
 
 def keep_access(session: Session, act: Actor, *, token_id: str, secret: str, scopes: Collection[str]) -> None:
-    """Let *secret* stand for the client *token_id* during `ACCESS`; those of it that are over go."""
+    """Store *secret* as an access token of the OAuth client *token_id*, and delete its expired ones.
+
+    The access token is valid for `ACCESS_TOKEN_LIFETIME`.
+    """
     session.execute(
         sa.delete(AccessToken).where(AccessToken.token_id == token_id, AccessToken.expires_at <= act.at)
     )
@@ -200,20 +212,23 @@ def keep_access(session: Session, act: Actor, *, token_id: str, secret: str, sco
 
 
 def new_secret() -> str:
-    """256 random bits, fit for a header and an address."""
+    """Generate a secret of 256 random bits that is safe in headers and URLs."""
     return PREFIX + secrets.token_urlsafe(32)
 
 
-# --- the worker -------------------------------------------------------------------------------------
+# --- Background jobs ---
 
 
 def has_forfeited(session: Session, act: Actor) -> bool:
-    """Whether `revoke_forfeited` would find something."""
+    """Return True if `revoke_compromised_tokens` has anything to revoke."""
     return bool(_forfeited(session, act))
 
 
 def revoke_forfeited(session: Session, act: Actor) -> None:
-    """Revoke what is refused already because its account was taken back: a token outlasts that memory."""
+    """Revoke the tokens that predate a credential reset or a disabling of their account.
+
+    They are already rejected, but a token can outlive the record of that event.
+    """
     for row in _forfeited(session, act):
         _revoke(session, act, row)
 
@@ -225,7 +240,7 @@ def _forfeited(session: Session, act: Actor) -> Sequence[ApiToken]:
     return session.scalars(query).all()
 
 
-# --- inside ---------------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def _add(
@@ -237,7 +252,7 @@ def _add(
         kind=kind,
         token_hash=digest_bytes(secret.encode()),
         name=name,
-        scopes=sorted({one.value for one in scopes}),
+        scopes=sorted({scope.value for scope in scopes}),
         seat_id=_own_seat(session, act),
         created_by=act.person_id,
         created_at=act.at,
@@ -245,8 +260,8 @@ def _add(
     )
     session.add(row)
     session.flush()
-    told = {"days": valid_for.days, "kind": kind.value, "scopes": row.scopes}
-    log.append(session, act, "api:token:created", row.id, told)
+    details = {"days": valid_for.days, "kind": kind.value, "scopes": row.scopes}
+    log.append(session, act, "api:token:created", row.id, details)
     return Made(row.id, kind, secret)
 
 
@@ -277,7 +292,11 @@ def _calendars(session: Session, act: Actor) -> sa.Select[ApiToken]:
 
 
 def _seat_in_force(session: Session, row: ApiToken, at: datetime) -> members.SeatView | None:
-    """The token's seat, unless the token, the seat or the account has ended, or that was taken back."""
+    """Return the token's seat, or None if the token is no longer valid.
+
+    That is the case if the token is revoked or expired, the seat has ended, the account is disabled, or the
+    token predates a credential reset or a disabling of the account.
+    """
     if row.seat_id is None or row.revoked_at is not None or row.expires_at <= at:
         return None
     seat = members.seat(session, row.seat_id)

@@ -1,1 +1,1 @@
-"""The small framework: operations, schemas, scopes, idempotency."""
+"""A small REST framework: operations, schemas, scopes and idempotency."""

@@ -1,7 +1,7 @@
-"""A request that is sent again under its ``Idempotency-Key`` is answered again, and done once.
+"""Idempotent requests: a retry with the same ``Idempotency-Key`` replays the first response.
 
-After draft-ietf-httpapi-idempotency-key-header. The answer is kept in the transaction of the act: both are
-there or neither is, whatever crashes. A refusal has changed nothing, and is not kept.
+Follows draft-ietf-httpapi-idempotency-key-header. The response is stored in the same transaction as the
+action, so a crash leaves both or neither. A rejected request changes nothing, and its response is not stored.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ KEPT: Final = timedelta(hours=24)
 
 @dataclass(frozen=True)
 class Key:
-    """A key of one token, with the digest of the request that it came with."""
+    """An idempotency key, scoped to one token, with the digest of its request."""
 
     token_id: str
     text: str
@@ -33,28 +33,31 @@ class Key:
 
 
 def once(session: Session, act: Actor, key: Key, do: Callable[[], str]) -> tuple[str, bool]:
-    """The answer of *do*, and whether it is an earlier one. Raises `ValidationError` for a key of another request."""
-    # Else the second of two at once could be refused for what the first has done, and not get its answer.
+    """Run *do* at most once per key. Return the response and whether it is a replay.
+
+    Raises `ValidationError` if the key was used for a different request.
+    """
+    # Serialize concurrent retries, so that the second gets the stored response instead of a conflict.
     db.in_turn(session, f"api:{key.token_id}:{key.text}")
-    kept = session.get(KeptAnswer, (key.token_id, key.text))
-    if kept is None:
+    stored = session.get(KeptAnswer, (key.token_id, key.text))
+    if stored is None:
         answer = do()
         session.add(
             KeptAnswer(token_id=key.token_id, key=key.text, request=key.request, answer=answer, at=act.at)
         )
         return answer, False
-    if kept.request != key.request:
+    if stored.request != key.request:
         raise ValidationError(
             [FieldError("Idempotency-Key", msg("This key was used for another request. Take a new one."))]
         )
-    return kept.answer, True
+    return stored.answer, True
 
 
 def is_past(session: Session, act: Actor) -> bool:
-    """Whether `sweep` would find something."""
+    """Return True if `delete_expired_responses` has anything to delete."""
     return session.scalar(sa.select(KeptAnswer.key).where(KeptAnswer.at < act.at - KEPT).limit(1)) is not None
 
 
 def sweep(session: Session, act: Actor) -> None:
-    """Forget the answers that are older than `KEPT`."""
+    """Delete the stored responses that are older than `RESPONSE_RETENTION`."""
     session.execute(sa.delete(KeptAnswer).where(KeptAnswer.at < act.at - KEPT))

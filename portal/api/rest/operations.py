@@ -1,7 +1,7 @@
-"""An operation is a use case with an address. Route, OpenAPI, command and export are made of it.
+"""Declare API operations. Routes, the OpenAPI document, CLI commands and exports derive from them.
 
-Its function takes the session and the act, then by these names what it needs: the parts of its path,
-``body``, ``paging``, ``if_match``, ``house``. Their annotations, and that of its result, are the shapes.
+An operation's function takes the session and the actor, then any of these by name: its path parameters,
+``body``, ``paging``, ``if_match`` and ``house``. The parameter and return annotations define the schemas.
 """
 
 from __future__ import annotations
@@ -20,21 +20,22 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage
 
 PREFIX: Final = "/api/v1"
-TOKEN_PATH: Final = "/api/oauth/token"  # noqa: S105 - an address
+TOKEN_PATH: Final = "/api/oauth/token"  # noqa: S105 - a URL path, not a secret
 KEY: Final = r"^[!-~]{1,200}$"
-"""What an ``Idempotency-Key`` looks like."""
+"""The pattern of a valid ``Idempotency-Key``."""
 WITH_FILE: Final = 64 << 20
-"""Bytes of a request that holds a file."""
+"""The size limit of a request that contains a file, in bytes."""
 
 F = TypeVar("F", bound=Callable[..., ResponseModel | Download | None])
 
 
 @dataclass(frozen=True)
 class Operation:
-    """One method on one path. Without a ``scope`` it is for anybody.
+    """One HTTP method on one path. An operation without a ``scope`` is public.
 
-    ``creates``: the path of what it makes, with ``{id}``. ``asks``: a POST that changes nothing.
-    ``counted`` is called first, outside the transaction, and may raise `TooMany`.
+    ``creates`` is the path of the created resource, with an ``{id}`` placeholder. ``asks`` marks a read-only
+    POST. ``counted`` is a rate limit check that runs first, outside the transaction, and may raise
+    `RateLimitExceeded`.
     """
 
     function: Callable[..., Any]
@@ -49,7 +50,7 @@ class Operation:
 
     @cached_property
     def takes(self) -> Mapping[str, Any]:
-        """The annotations of its function, by name."""
+        """The function's type annotations, by parameter name."""
         return get_type_hints(self.function, include_extras=True)
 
     @property
@@ -58,7 +59,7 @@ class Operation:
 
     @cached_property
     def parts(self) -> Mapping[str, TypeAdapter[str]]:
-        """The names in its path, with their shapes."""
+        """The validators of the path parameters, by name."""
         return {name: TypeAdapter(self.takes[name]) for name in re.findall(r"\{(\w+)\}", self.path)}
 
     @property
@@ -71,13 +72,13 @@ class Operation:
 
     @property
     def answer(self) -> type[ResponseModel] | None:
-        """The shape of its JSON; None where it gives a file, or nothing."""
+        """The response schema, or None if the response is a file or empty."""
         result = self.takes["return"]
         return result if issubclass(result, ResponseModel) else None
 
     @property
     def item(self) -> type[ResponseModel]:
-        """The shape of one line of its answer: that of the items, if it is a list."""
+        """The schema of one item of a list response, or of the response itself if it is not a list."""
         assert self.answer is not None
         if not issubclass(self.answer, Page):
             return self.answer
@@ -90,25 +91,28 @@ class Operation:
 
     @property
     def edits(self) -> bool:
-        """Whether it needs ``If-Match``."""
+        """Whether the operation requires ``If-Match``."""
         return "if_match" in self.takes
 
     @property
     def status(self) -> int:
-        """That of its success."""
+        """The HTTP status of a successful response."""
         return 201 if self.creates else 204 if self.method == "DELETE" else 200
 
 
 @dataclass(frozen=True)
 class Group:
-    """The operations on one kind of things; ``name`` is their tag in OpenAPI."""
+    """The operations on one type of resource. ``name`` is their OpenAPI tag."""
 
     name: str
     title: LazyMessage
     operations: list[Operation] = field(default_factory=list)
 
     def at(self, address: str, scope: Scope | None, summary: LazyMessage, **more: Any) -> Callable[[F], F]:
-        """Declare an operation at *address* (``GET /members/{member_id}``); *more* as in `Operation`."""
+        """Declare an operation at *address*, such as ``GET /members/{member_id}``.
+
+        *more* is passed to `Operation`.
+        """
         method, path = address.split()
 
         def declare(function: F) -> F:

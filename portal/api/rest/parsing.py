@@ -1,4 +1,4 @@
-"""What a program sent, read into its shape; what does not fit is said in sentences, each with its place."""
+"""Validate API requests against their schemas, and report each error with its field path."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 G = TypeVar("G", bound=RequestModel)
 _TOLD: Final = 50
-"""Problems at most in one answer."""
+"""The maximum number of errors in one response."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
 _SENTENCES: Final = {
     "missing": msg("Please fill this in."),
@@ -28,35 +28,42 @@ _SENTENCES: Final = {
 
 
 class Malformed(Invalid):
-    """The request is not what the OpenAPI document describes; one that is may still be `Invalid`."""
+    """The request does not match the OpenAPI document. One that matches may still fail validation."""
 
     status = 400
     code = "malformed"
 
 
 def body(shape: type[G], data: bytes) -> G:
-    """The JSON text *data*; nothing is converted. Raises `Malformed`, `Invalid` for what is not kept."""
+    """Parse a JSON body strictly, without type coercion.
+
+    Raises `MalformedRequestError` for a schema violation, and `Invalid` for control characters or an
+    implausible year.
+    """
     try:
-        given = shape.model_validate_json(data, strict=True)
+        model = shape.model_validate_json(data, strict=True)
     except ValidationError as error:
         raise _malformed(error) from None
-    if problems := list(_unkept(given.model_dump(), ())):
+    if problems := list(_unkept(model.model_dump(), ())):
         raise Invalid(problems[:_TOLD])
-    return given
+    return model
 
 
 def query(shape: type[G], values: Mapping[str, Sequence[str]]) -> G:
-    """The parameters of an address, each given once. Raises `Malformed`."""
+    """Parse query parameters, each of which may appear only once. Raises `MalformedRequestError`."""
     try:
         return shape.model_validate(
-            {name: some[0] if len(some) == 1 else some for name, some in values.items()}
+            {
+                name: occurrences[0] if len(occurrences) == 1 else occurrences
+                for name, occurrences in values.items()
+            }
         )
     except ValidationError as error:
         raise _malformed(error) from None
 
 
 def path(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping[str, str]) -> dict[str, str]:
-    """The parts of a path. Raises `NotFound`: what is no id names nothing."""
+    """Validate path parameters. Raises `NotFound`, because a malformed id identifies nothing."""
     try:
         return {name: shape.validate_python(parts[name]) for name, shape in shapes.items()}
     except ValidationError:
@@ -64,13 +71,13 @@ def path(shapes: Mapping[str, TypeAdapter[str]], parts: Mapping[str, str]) -> di
 
 
 def unfit(rule: str) -> LazyMessage:
-    """That a value breaks this *rule* of the OpenAPI document."""
+    """Return the message for a value that violates *rule* of the OpenAPI document."""
     return msg("This value is not as the description of the API asks (%(rule)s).", rule=rule)
 
 
 def _malformed(error: ValidationError) -> Malformed:
-    found = error.errors(include_input=False)[:_TOLD]
-    return Malformed(FieldError(".".join(map(str, one["loc"])), _sentence(one)) for one in found)
+    errors = error.errors(include_input=False)[:_TOLD]
+    return Malformed(FieldError(".".join(map(str, details["loc"])), _sentence(details)) for details in errors)
 
 
 def _sentence(error: ErrorDetails) -> LazyMessage:
@@ -79,10 +86,10 @@ def _sentence(error: ErrorDetails) -> LazyMessage:
 
 
 def _unkept(value: object, path: tuple[str, ...]) -> Iterator[FieldError]:
-    """What forms stop at the door too: control characters, and years that are slips."""
+    """Yield errors for control characters and implausible years, which the web forms also keep out."""
     if isinstance(value, dict | list):
-        for key, one in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _unkept(one, (*path, str(key)))
+        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _unkept(item, (*path, str(key)))
     elif isinstance(value, str) and _CONTROL.search(value):
         yield FieldError(
             ".".join(path), msg("There are invisible control characters in this text; type it again.")

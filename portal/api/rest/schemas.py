@@ -1,4 +1,4 @@
-"""What requests and answers are made of. The same classes check a request and describe it in OpenAPI."""
+"""Base models and shared types of requests and responses, used for validation and for OpenAPI."""
 
 from __future__ import annotations
 
@@ -18,30 +18,33 @@ from portal.core.i18n.messages import msg
 from portal.core.parsing import instant_of
 
 MOST: Final = 500
-"""Items on a page."""
+"""The maximum number of items on a page."""
 _LANGUAGE: Final = r"^[a-z]{2,3}(-[A-Za-z0-9]{2,8}){0,2}$"
 _RFC_3339: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:[0-5]\d)", re.ASCII)
 
 
-def _instant(given: object) -> datetime:
-    # Pydantic's own reader takes numbers too, and times without seconds.
-    if not isinstance(given, str) or not _RFC_3339.fullmatch(given.upper()):
+def _instant(value: object) -> datetime:
+    # Pydantic's own parser would also accept numbers, and times without seconds.
+    if not isinstance(value, str) or not _RFC_3339.fullmatch(value.upper()):
         raise ValueError("RFC 3339")
-    at = datetime.fromisoformat(given.upper())
-    return instant_of(at) or at  # in UTC; a year out of reach gets its sentence in `portal.api.rest.parsing`
+    at = datetime.fromisoformat(value.upper())
+    return instant_of(at) or at  # Convert to UTC; `portal.api.rest.parsing` reports out-of-range years.
 
 
 def _by_language(value: dict[str, Any]) -> WithJsonSchema:
-    """Pydantic writes ``patternProperties``, which allows other keys, and which generators do not read."""
+    """Return the JSON schema of an object keyed by language tag.
+
+    Pydantic would emit ``patternProperties``, which allows other keys and which code generators ignore.
+    """
     return WithJsonSchema(
         {"type": "object", "propertyNames": {"pattern": _LANGUAGE}, "additionalProperties": value}
     )
 
 
 WHOLE: Final = BeforeValidator(
-    lambda given: int(given) if isinstance(given, float) and given.is_integer() else given
+    lambda value: int(value) if isinstance(value, float) and value.is_integer() else value
 )
-"""For an integer that is sent: JSON Schema takes ``2.0`` for one."""
+"""Accept ``2.0`` for an integer field, as JSON Schema does."""
 Id = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
 Instant = Annotated[datetime, BeforeValidator(_instant)]
 Line = Annotated[str, Field(max_length=200)]
@@ -58,43 +61,43 @@ Texts = Annotated[dict[str, str], Field(description="By language (BCP 47).")]
 
 
 class RequestModel(BaseModel):
-    """What a program sends. A field that is not known is refused: a slip in its name would lose its value."""
+    """Base class of requests. Unknown fields are rejected, so that a misspelled name cannot lose data."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
 
 class ResponseModel(BaseModel):
-    """What a program is told: the fields that are named here, and nothing else of a room's value."""
+    """Base class of responses. Only the declared fields of a service's result are exposed."""
 
     model_config = ConfigDict(from_attributes=True, frozen=True, defer_build=True)
 
     @classmethod
     def of(cls, view: object, /, **given: object) -> Self:
-        """With the fields that are *given*; the others are the attributes of *view* of the same names."""
+        """Build the model from the attributes of *view*, overridden by the keyword arguments."""
         return cls.model_validate(
             {name: given[name] if name in given else getattr(view, name) for name in cls.model_fields}
         )
 
 
 class Reason(RequestModel):
-    """Why, in words that the members concerned read."""
+    """A reason, which is shown to the members concerned."""
 
     reason: Prose
 
 
 class Upload(RequestModel):
-    """A file."""
+    """An uploaded file."""
 
     name: Annotated[str, Field(min_length=1, max_length=200)]
     content: Annotated[str, Field(description="Its bytes in base64 (RFC 4648 §4).", examples=["UmVuc2hv"])]
 
     @property
     def safe_name(self) -> str:
-        """The name without what cannot stand in a header."""
-        return "".join(one for one in self.name if one.isprintable())
+        """The file name without characters that are invalid in an HTTP header."""
+        return "".join(char for char in self.name if char.isprintable())
 
     def read(self) -> bytes:
-        """The bytes. Raises `ValidationError`."""
+        """Decode the content. Raises `ValidationError` if it is not valid base64."""
         try:
             return base64.b64decode(self.content, validate=True)
         except ValueError:
@@ -103,44 +106,44 @@ class Upload(RequestModel):
 
 @dataclass(frozen=True)
 class Download:
-    """An answer that is a file of the store, read when the transaction has ended."""
+    """A file response. The file is read from storage after the transaction has ended."""
 
     name: str
     digest: str
 
 
-# --- pages ----------------------------------------------------------------------------------------
+# --- Pagination ---
 
 S = TypeVar("S", bound=ResponseModel)
 
 
 class Page(ResponseModel, Generic[S]):
-    """A part of a list."""
+    """One page of a list."""
 
     items: list[S]
     next_cursor: Annotated[str | None, Field(description="The `cursor` of the next page; null on the last.")]
 
 
 class Paging(RequestModel):
-    """Which part of a list. A cursor is the key of the last item seen: what is added shifts nothing."""
+    """Cursor pagination. The cursor is the last item's key, so insertions do not shift pages."""
 
     limit: Annotated[int, Field(ge=1, le=MOST, description="Items at most.")] = 100
     cursor: Annotated[
         str, Field(pattern=r"^[0-9A-Za-z-]{0,64}$", description="`next_cursor` of the page before.")
     ] = ""
 
-    def page(self, items: Iterable[S], key: Callable[[Any], str] = lambda one: one.id) -> Page[S]:
-        """That part of a whole list, in the order of *key*."""
-        return self.cut(sorted((one for one in items if key(one) > self.cursor), key=key), key)
+    def page(self, items: Iterable[S], key: Callable[[Any], str] = lambda item: item.id) -> Page[S]:
+        """Sort a complete list by *key* and return the requested page."""
+        return self.cut(sorted((item for item in items if key(item) > self.cursor), key=key), key)
 
     def cut(self, rest: list[S], key: Callable[[S], str]) -> Page[S]:
-        """The beginning of *rest*, which has more than ``limit`` items if the list goes on."""
+        """Return the first page of *rest*, which must exceed ``limit`` items if another page follows."""
         following = key(rest[self.limit - 1]) if len(rest) > self.limit else None
         return Page.model_construct(items=rest[: self.limit], next_cursor=following)
 
 
 class Counting(Paging):
-    """Which part of a long list whose items are numbered, and of which the database reads no more."""
+    """Pagination by item number, for long lists of which only one page is read from the database."""
 
     cursor: Annotated[
         str, Field(pattern=r"^[0-9]{0,9}$", description="The number of the last item seen.")
@@ -148,15 +151,15 @@ class Counting(Paging):
 
     @property
     def first(self) -> int:
-        """The lowest number that is asked for."""
+        """The lowest item number requested."""
         return int(self.cursor) + 1 if self.cursor else 0
 
 
-# --- versions (RFC 9110 §13.1.1) ------------------------------------------------------------------
+# --- Conditional requests (RFC 9110 §13.1.1) ---
 
 
 class Moved(PortalError):
-    """The thing is not what the program read."""
+    """The resource has changed since the client read it."""
 
     status: ClassVar[int] = 412
     code: ClassVar[str] = "stale"
@@ -166,22 +169,22 @@ class Moved(PortalError):
 
 
 def json_text(shown: ResponseModel) -> str:
-    """An answer as it is sent."""
+    """Serialize a response model to JSON."""
     return shown.model_dump_json(serialize_as_any=True)
 
 
 def etag_of(text: str) -> str:
-    """The entity tag of an answer, without its quotation marks; the order of keys plays no part."""
+    """Return the unquoted entity tag of a JSON response. Key order does not affect it."""
     return digest_bytes(json.dumps(json.loads(text), sort_keys=True).encode())[-32:]
 
 
 @dataclass(frozen=True)
 class IfMatch:
-    """Which versions of a thing a request means to change."""
+    """The ``If-Match`` precondition: the versions of a resource that a request may change."""
 
     holds_for: Callable[[str], bool]
 
     def require(self, present: ResponseModel) -> None:
-        """Raise `Moved` unless *present*, as a GET would give it, is one of them."""
+        """Raise `Moved` (412) unless *present*, the current GET representation, matches."""
         if not self.holds_for(etag_of(json_text(present))):
             raise Moved

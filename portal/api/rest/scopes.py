@@ -1,4 +1,4 @@
-"""What a token may be used for. A scope only narrows: the roles of its seat decide as on the pages."""
+"""Token scopes. A scope only restricts a token: its seat's roles apply as they do on the web pages."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 
 class Scope(StrEnum):
-    """``things:read`` or ``things:write``; neither includes the other."""
+    """``<resource>:read`` or ``<resource>:write``. Neither implies the other."""
 
     members_read = "members:read"
     members_write = "members:write"

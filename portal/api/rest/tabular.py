@@ -1,4 +1,4 @@
-"""Answers of the API as rows and columns, for spreadsheets and scripts."""
+"""Flatten API responses into rows and columns for CSV and XLSX export."""
 
 from __future__ import annotations
 
@@ -23,25 +23,26 @@ Items = Sequence[Mapping[str, Any]]
 
 
 def columns(shape: type[ResponseModel], items: Items) -> Iterator[str]:
-    """The headings, from the shape: ``id``, ``names.ja``, ``proof.name``; an empty list has them too.
+    """Yield the column names of a schema, such as ``id``, ``names.ja`` and ``proof.name``.
 
-    A text has a column for each language of the portal, and for any other that *items* hold.
+    An empty list has columns too. A multilingual text gets one column for each portal language and for any
+    other language in *items*.
     """
     for name, field in shape.model_fields.items():
-        within = [one.get(name) or {} for one in items]
+        nested = [item.get(name) or {} for item in items]
         optional = get_args(field.annotation)
         kind = optional[0] if type(None) in optional else field.annotation
         if kind == dict[str, str]:
-            others = {language for texts in within for language in texts} - set(LANGUAGES)
+            others = {language for texts in nested for language in texts} - set(LANGUAGES)
             yield from (f"{name}.{language}" for language in (*LANGUAGES, *sorted(others)))
         elif isinstance(kind, type) and issubclass(kind, ResponseModel):
-            yield from (f"{name}.{inner}" for inner in columns(kind, within))
+            yield from (f"{name}.{inner}" for inner in columns(kind, nested))
         else:
             yield name
 
 
 def rows(headings: Sequence[str], items: Items) -> list[list[str]]:
-    """The cells under *headings*: text as it is, nothing for null, anything else as JSON."""
+    """Return the cells under *headings*: strings unchanged, null as empty, and anything else as JSON."""
     return [[_cell(item, heading) for heading in headings] for item in items]
 
 
@@ -52,7 +53,10 @@ def _cell(value: Any, heading: str) -> str:
 
 
 def file(kind: str, name: str, headings: Sequence[str], cells: Sequence[Sequence[str]]) -> bytes:
-    """A file of a *kind* of `TYPES`, without live formulas. Raises `Conflict` where a sheet would cut it."""
+    """Write a file of a *kind* in `EXPORT_MEDIA_TYPES`, without executable formulas.
+
+    Raises `Conflict` if the data exceeds XLSX's row or cell size limit.
+    """
     if kind == "csv":
         return csv_file([headings, *cells])
     if len(cells) >= _SHEET_ROWS or any(len(cell) > _CELL_CHARACTERS for row in cells for cell in row):

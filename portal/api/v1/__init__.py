@@ -1,7 +1,7 @@
-"""Version 1 of the API: a file for each kind of things, with its shapes and its operations.
+"""Version 1 of the API, with one module of schemas and operations per resource.
 
-Only staff have tokens for it. What needs a person's proof of identity has no operation: signing off,
-countersigning, issuing, withdrawing, granting and ending seats.
+Only staff can create tokens. Actions that require step-up authentication have no operation: signing off,
+countersigning, issuing, withdrawing, and granting or ending seats.
 """
 
 from typing import Final
@@ -18,4 +18,4 @@ GROUPS: Final = (
     log.api,
     public.api,
 )
-OPERATIONS: Final = {one.name: one for group in GROUPS for one in group.operations}
+OPERATIONS: Final = {operation.name: operation for group in GROUPS for operation in group.operations}

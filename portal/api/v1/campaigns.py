@@ -1,4 +1,4 @@
-"""Campaigns, who takes part in them, and their exhibits."""
+"""API operations on campaigns, their participants and their exhibits."""
 
 from datetime import datetime
 from typing import Annotated, Any
@@ -39,7 +39,7 @@ READ, WRITE = Scope.campaigns_read, Scope.campaigns_write
 
 
 class AddresseeEntry(RequestModel):
-    """To whom the letters go; texts by language."""
+    """The addressee of a campaign's letters. Texts are keyed by language."""
 
     names: Lines
     office: Lines = Field(default_factory=dict)
@@ -49,7 +49,7 @@ class AddresseeEntry(RequestModel):
 
 
 class CampaignEntry(RequestModel):
-    """All that is said of a campaign; texts by language."""
+    """A campaign's complete details. Texts are keyed by language."""
 
     title: Lines
     summary: Paragraphs = Field(default_factory=dict)
@@ -57,14 +57,14 @@ class CampaignEntry(RequestModel):
     order_rule: members.OrderRule = members.OrderRule.gojuon
 
     def values(self) -> dict[str, Any]:
-        """As the use cases take it: an office or a person that there is not is None."""
+        """Return the arguments for the campaign service. An empty office or person becomes None."""
         values = self.model_dump(mode="json")
         values["addressee"] |= {key: values["addressee"][key] or None for key in ("office", "person")}
         return values
 
 
 class Addressee(ResponseModel):
-    """To whom the letters go."""
+    """The addressee of a campaign's letters."""
 
     names: Texts
     office: Texts
@@ -86,26 +86,26 @@ class Campaign(ResponseModel):
 
 
 class StageMove(RequestModel):
-    """Where a campaign goes, and what moved it."""
+    """A campaign's new stage and the reason for the change."""
 
     stage: campaigns.Stage
     reason: Annotated[str, Field(max_length=2_000)] = ""
 
 
 class Asking(RequestModel):
-    """Members that are to be asked."""
+    """The members to invite."""
 
     member_ids: Annotated[list[Id], Field(max_length=5_000)]
 
 
 class Asked(ResponseModel):
-    """How many members were asked that had not been before."""
+    """The number of newly invited members."""
 
     asked: int
 
 
 class Participant(ResponseModel):
-    """A member that was asked to take part."""
+    """A member that was invited to take part."""
 
     campaign_id: str
     member_id: str
@@ -117,7 +117,7 @@ class Participant(ResponseModel):
 
 
 class ExhibitEntry(RequestModel):
-    """An observed output with its file; texts by language."""
+    """An observed output and its file. Texts are keyed by language."""
 
     title: Lines
     captured_at: Instant
@@ -132,7 +132,7 @@ class ExhibitEntry(RequestModel):
 
 
 class Exhibit(ResponseModel):
-    """One observed output; `size` in bytes."""
+    """An observed output. `size` is in bytes."""
 
     id: str
     campaign_id: str
@@ -155,19 +155,19 @@ def _campaign(view: campaigns.CampaignView) -> Campaign:
 
 @api.at("GET /campaigns", READ, msg("List the campaigns"))
 def list_campaigns(session: Session, act: Actor, paging: Paging) -> Page[Campaign]:
-    """The oldest first."""
+    """List the campaigns, oldest first."""
     return paging.page(map(_campaign, campaigns.list_for(session, act)))
 
 
 @api.at("POST /campaigns", WRITE, msg("Open a campaign"), creates="/campaigns/{id}")
 def create_campaign(session: Session, act: Actor, body: CampaignEntry) -> Campaign:
-    """At the stage of quiet outreach; no member hears of it yet."""
+    """Create a campaign at the quiet outreach stage. Members are not notified yet."""
     return _campaign(campaigns.create(session, act, **body.values()))
 
 
 @api.at("GET /campaigns/{campaign_id}", READ, msg("Read a campaign"))
 def get_campaign(session: Session, act: Actor, campaign_id: Id) -> Campaign:
-    """With its addressee and stage."""
+    """Return a campaign with its addressee and stage."""
     return _campaign(campaigns.get(session, act, campaign_id))
 
 
@@ -175,7 +175,7 @@ def get_campaign(session: Session, act: Actor, campaign_id: Id) -> Campaign:
 def edit_campaign(
     session: Session, act: Actor, campaign_id: Id, body: CampaignEntry, if_match: IfMatch
 ) -> Campaign:
-    """Replaces the whole entry. A vote that is open keeps the addressee it was opened with."""
+    """Replace the campaign's details. An open vote keeps the addressee that it was opened with."""
     campaigns.lock_campaign(session, campaign_id)
     if_match.require(get_campaign(session, act, campaign_id))
     return _campaign(campaigns.edit(session, act, campaign_id=campaign_id, **body.values()))
@@ -183,23 +183,26 @@ def edit_campaign(
 
 @api.at("POST /campaigns/{campaign_id}/stage", WRITE, msg("Move a campaign to another stage"))
 def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -> Campaign:
-    """409 for a step that the ladder does not have."""
+    """Change the campaign's stage. Returns 409 if the transition is not allowed."""
     return _campaign(campaigns.move_stage(session, act, campaign_id=campaign_id, **body.model_dump()))
 
 
 @api.at("GET /campaigns/{campaign_id}/participants", READ, msg("List who was asked to take part"))
 def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Participant]:
-    """With what each has answered."""
+    """List the invited members and their answers."""
     require_permission(act, Permission.board_read)
-    found = campaigns.participants(session, campaigns.get(session, act, campaign_id).id)
-    names = members.member_names(session, [one.member_id for one in found])
-    shown = (Participant.of(one, campaign_id=campaign_id, names=names[one.member_id]) for one in found)
-    return paging.page(shown, lambda one: one.member_id)
+    participants = campaigns.participants(session, campaigns.get(session, act, campaign_id).id)
+    names = members.member_names(session, [participant.member_id for participant in participants])
+    items = (
+        Participant.of(participant, campaign_id=campaign_id, names=names[participant.member_id])
+        for participant in participants
+    )
+    return paging.page(items, lambda participant: participant.member_id)
 
 
 @api.at("POST /campaigns/{campaign_id}/participants", WRITE, msg("Ask members to take part"))
 def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> Asked:
-    """Their people get a mail. Who was asked before is left alone."""
+    """Invite members and email their users. Members that were already invited are skipped."""
     if set(body.member_ids) - members.members(session, body.member_ids).keys():
         raise ValidationError([FieldError("member_ids", msg("There is no such member in the registry."))])
     return Asked(
@@ -209,7 +212,7 @@ def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> 
 
 @api.at("GET /campaigns/{campaign_id}/exhibits", READ, msg("List the exhibits"))
 def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Exhibit]:
-    """In the order in which they were added."""
+    """List the exhibits in the order in which they were added."""
     return paging.page(map(Exhibit.of, evidence.list_exhibits(session, act, campaign_id=campaign_id)))
 
 
@@ -223,19 +226,19 @@ def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging)
 def add_exhibit(
     session: Session, act: Actor, campaign_id: Id, body: ExhibitEntry, house: Installation
 ) -> Exhibit:
-    """It gets the next number, and is never changed."""
-    said = body.model_dump(exclude={"file"}) | {"data": body.file.read(), "file_name": body.file.safe_name}
-    return Exhibit.of(evidence.add(session, act, campaign_id=campaign_id, files=house.files, **said))
+    """Add an exhibit. It gets the next number and cannot be changed later."""
+    values = body.model_dump(exclude={"file"}) | {"data": body.file.read(), "file_name": body.file.safe_name}
+    return Exhibit.of(evidence.add(session, act, campaign_id=campaign_id, files=house.files, **values))
 
 
 @api.at("GET /exhibits/{exhibit_id}", READ, msg("Read an exhibit"))
 def get_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Exhibit:
-    """Without its file."""
+    """Return an exhibit's details, without its file."""
     return Exhibit.of(evidence.exhibit(session, act, exhibit_id=exhibit_id))
 
 
 @api.at("GET /exhibits/{exhibit_id}/file", READ, msg("Download an exhibit’s file"))
 def download_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Download:
-    """The bytes as they were given."""
+    """Download the exhibit's file exactly as it was uploaded."""
     view = evidence.exhibit(session, act, exhibit_id=exhibit_id)
     return Download(view.file_name, view.sha256)

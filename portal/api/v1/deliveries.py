@@ -1,4 +1,4 @@
-"""After a letter is out: deliveries, responses, how its demands stand, members' inquiries."""
+"""API operations that follow an issued letter: deliveries, responses, demands and members' inquiries."""
 
 from datetime import date, datetime
 from typing import Annotated
@@ -34,7 +34,7 @@ READ, WRITE = Scope.deliveries_read, Scope.deliveries_write
 
 
 class Preparing(RequestModel):
-    """How a letter is to go out; `to_text` as it stands on the envelope, `note` for staff only."""
+    """How a letter will be sent. `to_text` is the address on the envelope; `note` is for staff only."""
 
     channel: correspondence.Channel
     to_text: Prose
@@ -43,7 +43,7 @@ class Preparing(RequestModel):
 
 
 class Dispatching(RequestModel):
-    """When it left, and what shows that: the carrier's number, a slip, or both."""
+    """The time of dispatch and its evidence: a tracking number, a posting slip or both."""
 
     at: Instant
     slip: Upload | None = None
@@ -51,21 +51,21 @@ class Dispatching(RequestModel):
 
 
 class Confirming(RequestModel):
-    """When it arrived, and what shows that."""
+    """The time of arrival and its evidence."""
 
     at: Instant
     proof: Upload | None = None
 
 
 class Failing(RequestModel):
-    """When it was known not to have arrived, and why."""
+    """The time at which the delivery was known to have failed, and the reason."""
 
     at: Instant
     note: Prose
 
 
 class Assessing(RequestModel):
-    """How a response answers the demand of this number."""
+    """An assessment of how a response answers the demand with this number."""
 
     demand: Annotated[int, Field(ge=1, le=1_000), WHOLE]
     assessment: correspondence.Assessment
@@ -82,7 +82,7 @@ class Receiving(RequestModel):
 
 
 class Attachment(ResponseModel):
-    """A file that is kept as evidence."""
+    """A file stored as evidence."""
 
     name: str
     digest: str
@@ -107,7 +107,7 @@ class Delivery(ResponseModel):
 
 
 class LetterResponse(ResponseModel):
-    """What the addressee answered; `assessed` by the number of the demand."""
+    """A response from the addressee. `assessed` is keyed by demand number."""
 
     id: str
     issue_id: str
@@ -119,7 +119,7 @@ class LetterResponse(ResponseModel):
 
 
 class Demand(ResponseModel):
-    """A demand of a letter, and how it stands."""
+    """A demand in a letter, and its status."""
 
     issue_id: str
     number: int
@@ -160,20 +160,20 @@ def _kept(upload: Upload | None, house: Installation) -> correspondence.Attachme
 def list_deliveries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Delivery]:
-    """Of all the campaign's letters, the oldest first."""
+    """List the deliveries of all of the campaign's letters, oldest first."""
     issues = _whole(session, act, campaign_id, house).issues
-    return paging.page(Delivery.of(one) for issue in issues for one in issue.deliveries)
+    return paging.page(Delivery.of(delivery) for issue in issues for delivery in issue.deliveries)
 
 
 @api.at("POST /issues/{issue_id}/deliveries", WRITE, msg("Prepare a delivery"), creates="/deliveries/{id}")
 def prepare_delivery(session: Session, act: Actor, issue_id: Id, body: Preparing) -> Delivery:
-    """The portal sends nothing: it keeps the record. 409 before the letter is sealed."""
+    """Record a planned delivery; the portal itself sends nothing. Returns 409 until the letter is sealed."""
     return Delivery.of(correspondence.prepare_delivery(session, act, issue_id=issue_id, **body.model_dump()))
 
 
 @api.at("GET /deliveries/{delivery_id}", READ, msg("Read a delivery"))
 def get_delivery(session: Session, act: Actor, delivery_id: Id) -> Delivery:
-    """With the digest of its proof."""
+    """Return a delivery, including the digest of its proof."""
     return Delivery.of(correspondence.delivery(session, act, delivery_id=delivery_id))
 
 
@@ -186,10 +186,10 @@ def get_delivery(session: Session, act: Actor, delivery_id: Id) -> Delivery:
 def dispatch_delivery(
     session: Session, act: Actor, delivery_id: Id, body: Dispatching, house: Installation
 ) -> Delivery:
-    """409 unless it is prepared."""
-    require_permission(act, Permission.delivery_record)  # before a file is stored
-    said = body.model_dump() | {"slip": _kept(body.slip, house)}
-    return Delivery.of(correspondence.dispatch_delivery(session, act, delivery_id=delivery_id, **said))
+    """Mark a delivery as dispatched. Returns 409 unless its state is prepared."""
+    require_permission(act, Permission.delivery_record)  # Check before storing the file.
+    values = body.model_dump() | {"slip": _kept(body.slip, house)}
+    return Delivery.of(correspondence.dispatch_delivery(session, act, delivery_id=delivery_id, **values))
 
 
 @api.at(
@@ -201,8 +201,8 @@ def dispatch_delivery(
 def confirm_delivery(
     session: Session, act: Actor, delivery_id: Id, body: Confirming, house: Installation
 ) -> Delivery:
-    """409 unless it is dispatched."""
-    require_permission(act, Permission.delivery_record)  # before a file is stored
+    """Mark a delivery as confirmed. Returns 409 unless its state is dispatched."""
+    require_permission(act, Permission.delivery_record)  # Check before storing the file.
     proof = _kept(body.proof, house)
     return Delivery.of(
         correspondence.confirm_delivery(session, act, delivery_id=delivery_id, at=body.at, proof=proof)
@@ -211,7 +211,7 @@ def confirm_delivery(
 
 @api.at("POST /deliveries/{delivery_id}/fail", WRITE, msg("Record that a delivery has failed"))
 def fail_delivery(session: Session, act: Actor, delivery_id: Id, body: Failing) -> Delivery:
-    """Another attempt is a delivery of its own."""
+    """Mark a delivery as failed. To try again, prepare a new delivery."""
     return Delivery.of(
         correspondence.fail_delivery(session, act, delivery_id=delivery_id, **body.model_dump())
     )
@@ -221,9 +221,9 @@ def fail_delivery(session: Session, act: Actor, delivery_id: Id, body: Failing) 
 def list_responses(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[LetterResponse]:
-    """To all the campaign's letters, in the order in which they were recorded."""
+    """List the responses to all of the campaign's letters, in the order in which they were recorded."""
     issues = _whole(session, act, campaign_id, house).issues
-    return paging.page(LetterResponse.of(one) for issue in issues for one in issue.responses)
+    return paging.page(LetterResponse.of(response) for issue in issues for response in issue.responses)
 
 
 @api.at(
@@ -236,18 +236,21 @@ def list_responses(
 def record_response(
     session: Session, act: Actor, issue_id: Id, body: Receiving, house: Installation
 ) -> LetterResponse:
-    """It is never changed; of each demand the latest response that answers it counts."""
-    require_permission(act, Permission.response_record)  # before a file is stored
-    assessed = {one.demand: one.assessment for one in body.assessed}
+    """Record a response, which cannot be changed later.
+
+    For each demand, the latest response that answers it counts.
+    """
+    require_permission(act, Permission.response_record)  # Check before storing the file.
+    assessed = {item.demand: item.assessment for item in body.assessed}
     if len(assessed) < len(body.assessed):
         raise ValidationError([FieldError("assessed", msg("Assess each demand once."))])
-    said = body.model_dump() | {"assessed": assessed, "file": _kept(body.file, house)}
-    return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **said))
+    values = body.model_dump() | {"assessed": assessed, "file": _kept(body.file, house)}
+    return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **values))
 
 
 @api.at("GET /responses/{response_id}", READ, msg("Read a response"))
 def get_response(session: Session, act: Actor, response_id: Id) -> LetterResponse:
-    """With the digest of its file."""
+    """Return a response, including the digest of its file."""
     return LetterResponse.of(correspondence.response(session, act, response_id=response_id))
 
 
@@ -255,17 +258,19 @@ def get_response(session: Session, act: Actor, response_id: Id) -> LetterRespons
 def list_demands(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Demand]:
-    """Deadlines are days where the association is."""
+    """List the demands and their status. Deadlines are dates in the association's time zone."""
     issues = _whole(session, act, campaign_id, house).issues
-    found = (
-        Demand.of(one, issue_id=each.issue.id, **vars(one.demand)) for each in issues for one in each.demands
+    demands = (
+        Demand.of(demand, issue_id=letter.issue.id, **vars(demand.demand))
+        for letter in issues
+        for demand in letter.demands
     )
-    return paging.page(found, lambda one: f"{one.issue_id}-{one.number:04}")
+    return paging.page(demands, lambda demand: f"{demand.issue_id}-{demand.number:04}")
 
 
 @api.at("GET /campaigns/{campaign_id}/inquiries", READ, msg("List the members’ inquiries"))
 def list_inquiries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Inquiry]:
-    """The oldest first."""
+    """List the members' inquiries, oldest first."""
     return paging.page(map(Inquiry.of, _whole(session, act, campaign_id, house).inquiries))

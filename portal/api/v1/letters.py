@@ -1,4 +1,4 @@
-"""Letters while they are written, their revisions, and the register of those that are issued."""
+"""API operations on drafts, their revisions and the register of issued letters."""
 
 from datetime import date, datetime
 from typing import Annotated, Any, Literal
@@ -43,7 +43,7 @@ class Briefing(RequestModel):
 
 
 class Draft(ResponseModel):
-    """A letter as it is written; its `id` is the `letter_id` of revisions, rounds and the issue."""
+    """A letter being drafted. Its `id` is the `letter_id` of its revisions, rounds and issue."""
 
     id: str
     campaign_id: str
@@ -56,27 +56,27 @@ class Draft(ResponseModel):
 
 
 class WorkingCopy(ResponseModel):
-    """The text that only staff see, as it stands in the editor, and how often each language was saved."""
+    """The editor's current text, visible to staff only, with the number of saves for each language."""
 
     texts: Texts
     versions: dict[str, int]
 
 
 class Rewording(RequestModel):
-    """The text anew; a language that is left out stays."""
+    """The new text. Omitted languages are left unchanged."""
 
     texts: Texts
 
 
 class Publishing(RequestModel):
-    """Which working copy becomes a revision, and what members are told has changed."""
+    """The working copy versions to publish as a revision, and a note that tells members what changed."""
 
     versions: dict[str, Annotated[int, WHOLE]]
     note: Prose
 
 
 class Revision(ResponseModel):
-    """A numbered text that never changes."""
+    """A numbered, immutable version of a letter's text."""
 
     id: str
     letter_id: str
@@ -95,7 +95,7 @@ class RevisionText(Revision):
 
 
 class Comment(ResponseModel):
-    """What somebody said of a passage; `answers` is the comment that began the thread."""
+    """A comment on a passage. `answers` is the id of the comment that started the thread."""
 
     id: str
     revision_id: str
@@ -111,7 +111,7 @@ class Comment(ResponseModel):
 
 
 class Proposal(ResponseModel):
-    """A change that somebody proposed: `passage` would become `after`, or move `behind` another."""
+    """A proposed change: replace `passage` with `after`, or move it after the passage `behind`."""
 
     id: str
     revision_id: str
@@ -131,7 +131,7 @@ class Proposal(ResponseModel):
 
 
 class Clause(ResponseModel):
-    """A passage of the library; `waiting` are newer words that counsel has not released."""
+    """A clause in the library. `waiting` is newer wording that counsel has not yet released."""
 
     id: str
     purpose: str
@@ -148,7 +148,7 @@ class Clause(ResponseModel):
 
 
 class Edition(ResponseModel):
-    """A registered PDF; `size` in bytes."""
+    """A registered PDF. `size` is in bytes."""
 
     edition: str
     file_digest: str
@@ -156,7 +156,7 @@ class Edition(ResponseModel):
 
 
 class Issue(ResponseModel):
-    """A letter that has its number."""
+    """A letter that has been assigned its reference number."""
 
     id: str
     reference: str
@@ -172,10 +172,10 @@ class Issue(ResponseModel):
     editions: list[Edition]
 
 
-def _copy(found: dict[str, drafting.WorkingCopyText]) -> WorkingCopy:
+def _copy(copies: dict[str, drafting.WorkingCopyText]) -> WorkingCopy:
     return WorkingCopy(
-        texts={language: one.text for language, one in found.items()},
-        versions={language: one.version for language, one in found.items()},
+        texts={language: copy.text for language, copy in copies.items()},
+        versions={language: copy.version for language, copy in copies.items()},
     )
 
 
@@ -185,7 +185,7 @@ def _revision(view: drafting.RevisionView) -> RevisionText:
 
 @api.at("GET /campaigns/{campaign_id}/drafts", READ, msg("List the drafts"))
 def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Draft]:
-    """Also those that were issued or given up."""
+    """List the drafts, including issued and abandoned ones."""
     return paging.page(map(Draft.of, drafting.letters_of(session, act, campaign_id=campaign_id)))
 
 
@@ -193,26 +193,26 @@ def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     "POST /campaigns/{campaign_id}/drafts", WRITE, msg("Compose a draft from a brief"), creates="/drafts/{id}"
 )
 def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) -> Draft:
-    """Members see nothing of it before its first revision."""
+    """Compose a draft from a brief. Members cannot see it until its first revision is published."""
     brief = briefs.read_toml(body.brief.encode(), "brief")
     return Draft.of(drafting.create_letter(session, act, campaign_id=campaign_id, brief=brief))
 
 
 @api.at("GET /drafts/{letter_id}", READ, msg("Read a draft"))
 def get_draft(session: Session, act: Actor, letter_id: Id) -> Draft:
-    """Without its text."""
+    """Return a draft's details, without its text."""
     return Draft.of(drafting.letter(session, act, letter_id=letter_id))
 
 
 @api.at("GET /drafts/{letter_id}/text", READ, msg("Read the working copy"))
 def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
-    """For seats that may edit it."""
+    """Return the working copy. Requires a seat that may edit it."""
     return _copy(drafting.working_copy(session, act, letter_id=letter_id))
 
 
 @api.at("PUT /drafts/{letter_id}/text", WRITE, msg("Change the working copy"))
 def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
-    """It is checked when it is published."""
+    """Save the working copy. The text is validated when it is published."""
     drafting.hold(session, letter_id)
     present = get_text(session, act, letter_id)
     if_match.require(present)
@@ -225,13 +225,16 @@ def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_m
 
 @api.at("GET /drafts/{letter_id}/revisions", READ, msg("List the revisions"))
 def list_revisions(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Revision]:
-    """The oldest first."""
+    """List the revisions, oldest first."""
     return paging.page(map(Revision.of, drafting.letter(session, act, letter_id=letter_id).revisions))
 
 
 @api.at("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish a revision"), creates="/revisions/{id}")
 def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishing) -> RevisionText:
-    """A material one: it ends a vote that is open. 409 where `versions` are not those of the working copy."""
+    """Publish a material revision, which ends any open vote.
+
+    Returns 409 if `versions` does not match the working copy.
+    """
     return _revision(
         drafting.publish(session, act, letter_id=letter_id, versions=body.versions, note=body.note)
     )
@@ -239,53 +242,56 @@ def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishi
 
 @api.at("GET /revisions/{revision_id}", READ, msg("Read a revision"))
 def get_revision(session: Session, act: Actor, revision_id: Id) -> RevisionText:
-    """In all its languages."""
+    """Return a revision in all of its languages."""
     return _revision(drafting.revision(session, act, revision_id=revision_id))
 
 
 @api.at("GET /drafts/{letter_id}/comments", READ, msg("List the comments"))
 def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Comment]:
-    """On all its revisions, as far as the seat may read them."""
+    """List the comments on all revisions that the token's seat is allowed to read."""
     latest = drafting.letter(session, act, letter_id=letter_id).latest
     threads = comments.threads(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
-        Comment.of(thread, **vars(one), member_id=one.author.member_id)
+        Comment.of(thread, **vars(comment), member_id=comment.author.member_id)
         for thread in threads
-        for one in thread.comments
+        for comment in thread.comments
     )
 
 
 @api.at("GET /drafts/{letter_id}/proposals", READ, msg("List the proposals"))
 def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Proposal]:
-    """For all its revisions, as far as the seat may read them."""
+    """List the proposals for all revisions that the token's seat is allowed to read."""
     latest = drafting.letter(session, act, letter_id=letter_id).latest
-    found = proposal_queries.proposals(session, act, revision_id=latest.id) if latest else ()
+    proposals = proposal_queries.proposals(session, act, revision_id=latest.id) if latest else ()
     return paging.page(
-        Proposal.of(one, member_id=one.author.member_id, kind=one.change.kind) for one in found
+        Proposal.of(proposal, member_id=proposal.author.member_id, kind=proposal.change.kind)
+        for proposal in proposals
     )
 
 
 @api.at("GET /clauses", READ, msg("List the clauses"))
 def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
-    """Those that ship with the portal and the association's own, in a fixed order that means nothing."""
-    found = (
-        Clause.of(one.clause, waiting=one.waiting.text if one.waiting else {})
-        for one in library.entries(session, act)
+    """List the built-in clauses and the association's own, in a stable but arbitrary order."""
+    clauses = (
+        Clause.of(entry.clause, waiting=entry.waiting.text if entry.waiting else {})
+        for entry in library.entries(session, act)
     )
-    return paging.page(found, lambda one: digest_of(one.id)[-32:])  # not every id is fit for a cursor
+    return paging.page(
+        clauses, lambda entry: digest_of(entry.id)[-32:]
+    )  # Not every clause id is a valid cursor.
 
 
 @api.at("GET /campaigns/{campaign_id}/issues", READ, msg("List the issued letters"))
 def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Issue]:
-    """Published or not."""
+    """List the issued letters, published or not."""
     require_permission(act, Permission.record_read)
-    found = letters.issues_of_campaign(session, campaigns.get(session, act, campaign_id).id)
-    return paging.page(map(Issue.of, found))
+    issues = letters.issues_of_campaign(session, campaigns.get(session, act, campaign_id).id)
+    return paging.page(map(Issue.of, issues))
 
 
 @api.at("GET /issues/{issue_id}", READ, msg("Read an issued letter"))
 def get_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
-    """It has editions once it is sealed."""
+    """Return an issued letter. It has editions once it is sealed."""
     return Issue.of(letters.issue(session, act, issue_id))
 
 
@@ -293,12 +299,12 @@ def get_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
 def download_edition(
     session: Session, act: Actor, issue_id: Id, edition: Literal["addressee", "public"]
 ) -> Download:
-    """The registered original."""
+    """Download the registered original of an edition."""
     view, projection = letters.edition(session, act, issue_id=issue_id, name=edition)
     return Download(f"{projection['reference']}.{edition}.pdf", view.file_digest)
 
 
 @api.at("POST /issues/{issue_id}/publish", WRITE, msg("Publish an issued letter"))
 def publish_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
-    """Its public edition is then there for anybody, and for good. 409 under an embargo."""
+    """Publish the public edition permanently. Returns 409 while the letter is under embargo."""
     return Issue.of(letters.publish(session, act, issue_id=issue_id))

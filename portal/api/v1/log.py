@@ -1,4 +1,4 @@
-"""What has happened: the entries of the log and the portal's mail for staff, the checkpoint for anybody."""
+"""API operations on the log and outgoing email (for staff) and on the checkpoint (public)."""
 
 from datetime import datetime
 from typing import Annotated, Any
@@ -20,7 +20,7 @@ api = Group("log", msg("Log"))
 
 
 class LogEntry(ResponseModel):
-    """Something that was done: `kind` is room:thing:verb, `subject` the id of the thing."""
+    """A logged action. `kind` has the form area:object:verb, and `subject` is the object's id."""
 
     position: int
     at: datetime
@@ -31,7 +31,7 @@ class LogEntry(ResponseModel):
 
 
 class Message(ResponseModel):
-    """A mail of the portal, without its text."""
+    """An email sent by the portal, without its body."""
 
     id: str
     to: str
@@ -43,7 +43,7 @@ class Message(ResponseModel):
 
 
 class Checkpoint(ResponseModel):
-    """A signed note (C2SP tlog-checkpoint) over `size` entries, and the key to check it with."""
+    """A signed note (C2SP tlog-checkpoint) over `size` entries, with its verification key."""
 
     origin: str
     vkey: str
@@ -54,17 +54,20 @@ class Checkpoint(ResponseModel):
 
 @api.at("GET /log/entries", Scope.log_read, msg("List the entries of the log"))
 def list_log(session: Session, act: Actor, paging: Counting) -> Page[LogEntry]:
-    """The oldest first, without gaps. To follow the log, give the last position seen as `cursor`."""
+    """List the entries, oldest first and without gaps.
+
+    To follow the log, pass the last position seen as `cursor`.
+    """
     size = log.size(session)
     end = min(size, paging.first + paging.limit)
-    found = reversed(log.entries(session, act, before=end, limit=end - paging.first))
-    items = [LogEntry.of(one, leaf=one.leaf.hex()) for one in found if one.position >= paging.first]
+    entries = reversed(log.entries(session, act, before=end, limit=end - paging.first))
+    items = [LogEntry.of(entry, leaf=entry.leaf.hex()) for entry in entries if entry.position >= paging.first]
     return Page[LogEntry](items=items, next_cursor=str(end - 1) if end < size else None)
 
 
 @api.at("GET /log/checkpoint", None, msg("Read the latest checkpoint"))
 def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkpoint:
-    """404 before the first is signed."""
+    """Return the latest checkpoint. Returns 404 if none has been signed yet."""
     signed = log.latest_checkpoint(session)
     if signed is None:
         raise NotFound(msg("No checkpoint has been signed yet."))
@@ -73,6 +76,6 @@ def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkp
 
 @api.at("GET /messages", Scope.log_read, msg("List the portal’s mail"))
 def list_messages(session: Session, act: Actor, paging: Paging) -> Page[Message]:
-    """The oldest first."""
-    found = outbox.messages_after(session, act, after=paging.cursor, limit=paging.limit + 1)
-    return paging.cut([Message.of(one) for one in found], lambda one: one.id)
+    """List the portal's email messages, oldest first."""
+    messages = outbox.messages_after(session, act, after=paging.cursor, limit=paging.limit + 1)
+    return paging.cut([Message.of(message) for message in messages], lambda message: message.id)

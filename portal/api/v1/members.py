@@ -1,4 +1,4 @@
-"""The registry, its import, seats and invitations."""
+"""API operations on the member registry, registry imports, seats and invitations."""
 
 from datetime import date, datetime
 from typing import Annotated, Literal
@@ -30,14 +30,14 @@ READ, WRITE = Scope.members_read, Scope.members_write
 
 
 class Names(RequestModel):
-    """The legal name in Latin letters, in Japanese script, or both."""
+    """The legal name in Latin script, Japanese script or both."""
 
     en: Line = ""
     ja: Line = ""
 
 
 class MemberEntry(RequestModel):
-    """All that the registry says of a member."""
+    """A member's complete registry entry."""
 
     code: Line | None = None
     names: Names
@@ -51,7 +51,7 @@ class MemberEntry(RequestModel):
     contact_email: Annotated[str, Field(max_length=320)] = ""
 
     def row(self) -> members.MemberRow:
-        """As the registry takes it."""
+        """Convert the entry to a registry row."""
         cells = {
             "slug": self.code,
             "name_en": self.names.en,
@@ -62,7 +62,7 @@ class MemberEntry(RequestModel):
 
 
 class Member(ResponseModel):
-    """A company, or another association, in the registry."""
+    """A company or another association in the registry."""
 
     id: str
     code: str | None
@@ -79,19 +79,19 @@ class Member(ResponseModel):
 
 
 class RegistryFile(RequestModel):
-    """A members table, CSV or XLSX."""
+    """A table of members in CSV or XLSX format."""
 
     file: Upload
 
 
 class RegistryImport(RegistryFile):
-    """A members table whose difference to the registry was looked at."""
+    """A table of members that has already been compared with the registry."""
 
     digest: Annotated[Line, Field(description="That of the difference.")]
 
 
 class Change(ResponseModel):
-    """One cell that is another in the file."""
+    """A cell whose value in the file differs from the registry."""
 
     column: str
     before: str
@@ -109,7 +109,7 @@ class ImportLine(ResponseModel):
 
 
 class Difference(ResponseModel):
-    """What a file would make of the registry."""
+    """The changes that importing a file would make to the registry."""
 
     digest: str
     lines: list[ImportLine]
@@ -117,13 +117,13 @@ class Difference(ResponseModel):
 
 
 class Imported(ResponseModel):
-    """The members that were entered or changed."""
+    """The members that were created or updated."""
 
     members: list[Member]
 
 
 class Seat(ResponseModel):
-    """A person's place at a member, or without `member_id` at the association."""
+    """A user's seat at a member, or at the association if `member_id` is null."""
 
     id: str
     member_id: str | None
@@ -136,7 +136,7 @@ class Seat(ResponseModel):
 
 
 class Authority(ResponseModel):
-    """A claim that a seat may bind its member, or the association; without its evidence."""
+    """A claim that a seat has authority to bind its member or the association. Evidence is omitted."""
 
     id: str
     seat_id: str
@@ -154,7 +154,7 @@ class Authority(ResponseModel):
 
 
 class Invitation(ResponseModel):
-    """The offer of a seat; never its link."""
+    """An invitation to take a seat. Its link is never returned."""
 
     id: str
     member_id: str | None
@@ -173,7 +173,8 @@ def _member(view: members.MemberView) -> Member:
 
 def _seats(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
     return [
-        Seat.of(one, roles=sorted(one.roles)) for one in members.list_seats(session, act, member_id=member_id)
+        Seat.of(seat, roles=sorted(seat.roles))
+        for seat in members.list_seats(session, act, member_id=member_id)
     ]
 
 
@@ -183,25 +184,25 @@ def _invitation(view: members.InvitationView) -> Invitation:
 
 @api.at("GET /members", READ, msg("List the members"))
 def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
-    """Without those that have left."""
+    """List the members, excluding those that have left."""
     return paging.page(map(_member, members.list_members(session, act)))
 
 
 @api.at("POST /members", WRITE, msg("Enter a member"), creates="/members/{id}")
 def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
-    """409 where another member has its code, corporate number or LEI."""
+    """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
     return _member(members.create_member(session, act, row=body.row()))
 
 
 @api.at("GET /members/{member_id}", READ, msg("Read a member"))
 def get_member(session: Session, act: Actor, member_id: Id) -> Member:
-    """Also one that has left."""
+    """Return a member, even if it has left."""
     return _member(members.get_member(session, act, member_id=member_id))
 
 
 @api.at("PUT /members/{member_id}", WRITE, msg("Change a member"))
 def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
-    """Replaces the whole entry. What was signed keeps its names."""
+    """Replace the member's entire entry. Documents that are already signed keep the old names."""
     view = members.get_member(session, act, member_id=member_id)
     if_match.require(_member(view))
     return _member(members.edit_member(session, act, member_id=member_id, row=body.row(), shown=view.digest))
@@ -215,63 +216,64 @@ def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, 
     most_bytes=6 << 20,
 )
 def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Difference:
-    """Changes nothing. 422 names line and column of what is wrong in the file."""
+    """Preview an import without changing anything. A 422 response gives each error's line and column."""
     plan = members.plan_import(session, act, data=body.file.read())
     if plan.problems:
         raise ValidationError(plan.problems)
     lines = [
-        ImportLine.of(one, names=one.row.names, member_id=one.member and one.member.id) for one in plan.lines
+        ImportLine.of(item, names=item.row.names, member_id=item.member and item.member.id)
+        for item in plan.lines
     ]
-    return Difference.of(plan, lines=lines, absent=[one.id for one in plan.absent])
+    return Difference.of(plan, lines=lines, absent=[item.id for item in plan.absent])
 
 
 @api.at("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20)
 def import_registry(session: Session, act: Actor, body: RegistryImport) -> Imported:
-    """All rows or none. 409 where the difference is no longer the one of `digest`."""
-    done = members.import_members(session, act, data=body.file.read(), shown=body.digest)
-    return Imported(members=[_member(one) for one in done])
+    """Import all rows or none. Returns 409 if the difference no longer matches `digest`."""
+    imported = members.import_members(session, act, data=body.file.read(), shown=body.digest)
+    return Imported(members=[_member(member) for member in imported])
 
 
 @api.at("GET /members/{member_id}/seats", READ, msg("List a member’s seats"))
 def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
-    """Those that have not ended."""
+    """List a member's seats, excluding those that have ended."""
     members.get_member(session, act, member_id=member_id)
     return paging.page(_seats(session, act, member_id))
 
 
 @api.at("GET /association/seats", READ, msg("List the association’s seats"))
 def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
-    """Those that have not ended."""
+    """List the association's seats, excluding those that have ended."""
     return paging.page(_seats(session, act, None))
 
 
 @api.at("GET /authorities", READ, msg("List the claims of authority"))
 def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Authority]:
-    """The oldest first; also those of seats that have ended."""
-    found = [
+    """List the claims of authority, oldest first, including those of seats that have ended."""
+    authorities = [
         Authority.of(
-            one,
-            seat_id=one.seat.id,
-            member_id=one.seat.member_id,
-            person_name=one.seat.person_name,
-            **vars(one.basis),
+            claim,
+            seat_id=claim.seat.id,
+            member_id=claim.seat.member_id,
+            person_name=claim.seat.person_name,
+            **vars(claim.basis),
         )
-        for one in members.claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
+        for claim in members.claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
     ]
-    return paging.cut(found, lambda one: one.id)
+    return paging.cut(authorities, lambda claim: claim.id)
 
 
 @api.at("GET /members/{member_id}/invitations", READ, msg("List a member’s invitations"))
 def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Invitation]:
-    """Without those that were withdrawn."""
+    """List a member's invitations, excluding withdrawn ones."""
     members.get_member(session, act, member_id=member_id)
-    found = members.list_invitations(session, act, member_id=member_id)
-    return paging.page(_invitation(one) for one in found if one.state != "revoked")
+    invitations = members.list_invitations(session, act, member_id=member_id)
+    return paging.page(_invitation(invitation) for invitation in invitations if invitation.state != "revoked")
 
 
 @api.at("GET /invitations/{invitation_id}", READ, msg("Read an invitation"))
 def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
-    """404 once it is withdrawn."""
+    """Return an invitation. Returns 404 once it has been withdrawn."""
     view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
     if view.state == "revoked":
         raise NotFound
@@ -280,13 +282,13 @@ def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitatio
 
 @api.at("POST /invitations/{invitation_id}/resend", WRITE, msg("Send an invitation again"))
 def resend_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
-    """With a new link; the old one is worth nothing."""
+    """Resend the invitation with a new link. The old link stops working."""
     get_invitation(session, act, invitation_id)
     return _invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
 
 
 @api.at("DELETE /invitations/{invitation_id}", WRITE, msg("Withdraw an invitation"))
 def revoke_invitation(session: Session, act: Actor, invitation_id: Id) -> None:
-    """409 where it is answered."""
+    """Withdraw an invitation. Returns 409 if it has already been answered."""
     get_invitation(session, act, invitation_id)
     members.revoke_invitation(session, act, invitation_id=invitation_id)

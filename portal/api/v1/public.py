@@ -1,4 +1,4 @@
-"""What anybody may ask: the published letters, and whether a file is a letter."""
+"""Public API operations: list published letters, and check whether a file is a registered letter."""
 
 from datetime import datetime
 from typing import Annotated, Any
@@ -17,7 +17,7 @@ api = Group("public", msg("Published letters"))
 
 
 class PublishedLetter(ResponseModel):
-    """A published letter; `members` is how many stand behind it, named or not."""
+    """A published letter. `members` counts the members that support it, named or not."""
 
     reference: str
     date: str
@@ -29,21 +29,21 @@ class PublishedLetter(ResponseModel):
 
 
 class Withdrawal(ResponseModel):
-    """A member that the edition names, and when it withdrew."""
+    """A member named in the edition, and the time at which it withdrew."""
 
     names: Texts
     at: datetime
 
 
 class Withdrawn(ResponseModel):
-    """How many members have withdrawn since the letter has its number, and those that may be named."""
+    """The number of members that withdrew after the letter was numbered, and those that may be named."""
 
     total: int
     named: list[Withdrawal]
 
 
 class Supplement(ResponseModel):
-    """A letter by which so many `members` joined; null while that is not told."""
+    """A supplement through which `members` more members joined. The count is null until it is disclosed."""
 
     reference: str
     stands: bool
@@ -51,7 +51,7 @@ class Supplement(ResponseModel):
 
 
 class RegisterEntry(ResponseModel):
-    """A correction, withdrawal or unnaming, of so many `members`."""
+    """A correction, withdrawal or name removal that concerns `members` members."""
 
     number: int
     kind: str
@@ -61,7 +61,7 @@ class RegisterEntry(ResponseModel):
 
 
 class Sequel(ResponseModel):
-    """What came after the letter was sealed."""
+    """Changes since the letter was sealed."""
 
     members_now: int
     supplement_to: str | None
@@ -77,7 +77,7 @@ class PublicFile(ResponseModel):
 
 
 class PublishedRecord(ResponseModel):
-    """A published letter: how it stands, and the record (`rensho/letter/1`) of its public edition."""
+    """A published letter's status and the record (`rensho/letter/1`) of its public edition."""
 
     reference: str
     state: str
@@ -93,13 +93,13 @@ class PublishedRecord(ResponseModel):
 
 
 class FileDigest(RequestModel):
-    """The SHA-256 of a file."""
+    """The SHA-256 digest of a file."""
 
     sha256: Annotated[str, Field(pattern="^(sha256:)?[0-9a-fA-F]{64}$")]
 
 
 class Registration(ResponseModel):
-    """What the register says of a file; the rest is null unless it is `registered`."""
+    """The register's entry for a file. If `registered` is false, only `sha256` is also set."""
 
     sha256: str
     registered: bool
@@ -114,21 +114,24 @@ class Registration(ResponseModel):
 
 @api.at("GET /letters", None, msg("List the published letters"))
 def list_letters(session: Session, _act: Actor, paging: Paging) -> Page[PublishedLetter]:
-    """By reference; also those that were withdrawn since."""
-    found = (
+    """List the published letters by reference, including those that were later withdrawn."""
+    published = (
         PublishedLetter.of(
-            one, addressee=one.addressee_names, association=one.association_names, members=one.total
+            letter,
+            addressee=letter.addressee_names,
+            association=letter.association_names,
+            members=letter.total,
         )
-        for one in letters.public_letters(session)
+        for letter in letters.public_letters(session)
     )
-    return paging.page(found, lambda one: one.reference)
+    return paging.page(published, lambda letter: letter.reference)
 
 
 @api.at("GET /letters/{reference}", None, msg("Read a published letter"))
 def get_letter(
     session: Session, _act: Actor, reference: Annotated[str, Field(pattern="^[A-Z0-9-]{1,40}$")]
 ) -> PublishedRecord:
-    """Nothing but what its public edition shows."""
+    """Return a published letter, limited to what its public edition shows."""
     page = letters.public_letter(session, reference)
     public = page.edition
     return PublishedRecord.of(
@@ -138,7 +141,7 @@ def get_letter(
         withdrawn_since=page.withdrawn.as_json(),
         since=page.sequel.as_json(),
         signatories=page.sequel.backers,
-        record=None if any(one.unnamed_at for one in page.sequel.names) else page.projection,
+        record=None if any(name.unnamed_at for name in page.sequel.names) else page.projection,
     )
 
 
@@ -151,7 +154,10 @@ def get_letter(
     counted=verification.count_check,
 )
 def verify(session: Session, _act: Actor, body: FileDigest) -> Registration:
-    """Whether it is a registered original, and whether its letter still stands. Send no file."""
+    """Check whether a digest matches a registered original, and whether that letter is still in effect.
+
+    Send the digest only, not the file.
+    """
     digest = "sha256:" + body.sha256.removeprefix("sha256:").lower()
     entry = letters.register_lookup(session, digest)
     if entry is None:

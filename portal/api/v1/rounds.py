@@ -1,4 +1,4 @@
-"""Votes: opening, watching, extending, ending. Nobody answers in one by the API."""
+"""API operations to open, monitor, extend and close votes. Members cannot vote through the API."""
 
 from datetime import datetime
 from typing import Annotated, Any
@@ -52,7 +52,7 @@ class Opening(RequestModel):
 
 
 class Extending(Reason):
-    """A later deadline, and why."""
+    """A later deadline and the reason for the extension."""
 
     deadline: Instant
 
@@ -78,7 +78,7 @@ class Round(ResponseModel):
 
 
 class Quorum(ResponseModel):
-    """How a vote stands, in members; `held` are approvals whose reservation keeps them from counting."""
+    """The tally of a vote, in members. `held` counts approvals that a reservation keeps from counting."""
 
     reached: bool
     roll: int
@@ -91,7 +91,7 @@ class Quorum(ResponseModel):
 
 
 class SignoffState(ResponseModel):
-    """Where one member of the roll stands. The evidence of its act is not given out."""
+    """The answer of one member on the roll. The evidence of its sign-off is not included."""
 
     round_id: str
     member_id: str
@@ -109,7 +109,7 @@ class SignoffState(ResponseModel):
 
 
 class Reminded(ResponseModel):
-    """How many members were reminded."""
+    """The number of members that were reminded."""
 
     sent: int
 
@@ -118,12 +118,12 @@ def _round(view: signoffs.RoundView) -> Round:
     return Round.of(view, countersigning=view.countersigning and view.countersigning.state)
 
 
-def _answer(one: signoffs.SignoffView | None) -> dict[str, object]:
+def _answer(signoff: signoffs.SignoffView | None) -> dict[str, object]:
     return {
-        "decision": one and one.decision,
-        "naming": one and one.consents and one.consents.naming,
-        "reservation": one and one.reservation and one.reservation.state,
-        "answered_at": one and one.at,
+        "decision": signoff and signoff.decision,
+        "naming": signoff and signoff.consents and signoff.consents.naming,
+        "reservation": signoff and signoff.reservation and signoff.reservation.state,
+        "answered_at": signoff and signoff.at,
     }
 
 
@@ -134,7 +134,7 @@ def _counted_at(session: Session, act: Actor, round_id: str) -> datetime:
 
 @api.at("GET /campaigns/{campaign_id}/rounds", READ, msg("List the votes"))
 def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Round]:
-    """Of all the campaign's letters, the oldest first."""
+    """List the votes on all of the campaign's letters, oldest first."""
     return paging.page(map(_round, signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)))
 
 
@@ -142,24 +142,28 @@ def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     "POST /revisions/{revision_id}/rounds", WRITE, msg("Put a revision to the vote"), creates="/rounds/{id}"
 )
 def open_round(session: Session, act: Actor, revision_id: Id, body: Opening, house: Installation) -> Round:
-    """The members that have joined are its roll. 409 says what stops it, as a newer revision does."""
+    """Open a vote whose roll is the members that have joined.
+
+    Returns 409 with the reason if something prevents it, such as a newer revision.
+    """
     letter_id = drafting.revision(session, act, revision_id=revision_id).letter_id
     seal = SealFacts(house.sealer.not_after, house.sealer.problem(act.at))
     view = signoffs.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
-    if view.revision_id != revision_id:  # asked under the letter's lock; the refusal takes the round back
+    # Checked under the letter's lock; the error rolls the new round back.
+    if view.revision_id != revision_id:
         raise StaleDataError(msg("There is a newer revision. Only the latest is put to the vote."))
     return _round(view)
 
 
 @api.at("GET /rounds/{round_id}", READ, msg("Read a vote"))
 def get_round(session: Session, act: Actor, round_id: Id) -> Round:
-    """Its terms and state; its ETag does not move when a member answers."""
+    """Return a vote's terms and state. The ETag does not change when a member answers."""
     return _round(signoffs.get_round(session, act, round_id=round_id))
 
 
 @api.at("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote"))
 def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
-    """Everybody on the roll is told."""
+    """Extend the deadline and notify everyone on the roll."""
     present = get_round(session, act, round_id)
     if_match.require(present)
     return _round(
@@ -169,43 +173,49 @@ def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if
 
 @api.at("GET /rounds/{round_id}/quorum", READ, msg("Count a vote"))
 def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
-    """As it stands now; one that lapsed or was cancelled, as it stood then."""
+    """Return the current tally, or the final one if the vote lapsed or was cancelled."""
     verdict = signoffs.verdict(session, round_id, _counted_at(session, act, round_id))
-    missing = [one.render(act.language) for one in verdict.missing]
+    missing = [message.render(act.language) for message in verdict.missing]
     return Quorum.of(verdict.tally, reached=verdict.reached, missing=missing)
 
 
 @api.at("GET /rounds/{round_id}/signoffs", READ, msg("List who has answered, and how"))
 def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) -> Page[SignoffState]:
-    """A line for each member of the roll. Who withdrew before the letter had its number has not answered."""
+    """List the answer of each member on the roll.
+
+    A member that withdrew before the letter was numbered counts as unanswered.
+    """
     at = _counted_at(session, act, round_id)
-    given = tally.answers(session, round_id)
-    states = tally.bearings(session, round_id, given, at)
+    answers = tally.answers(session, round_id)
+    states = tally.bearings(session, round_id, answers, at)
     lines = (
         SignoffState.of(
-            one,
+            member,
             round_id=round_id,
-            state=states.get(one.member_id, "unanswered"),
-            **_answer(given.get(one.member_id)),
+            state=states.get(member.member_id, "unanswered"),
+            **_answer(answers.get(member.member_id)),
         )
-        for one in signoffs.roll(session, round_id)
+        for member in signoffs.roll(session, round_id)
     )
-    return paging.page(lines, lambda one: one.member_id)
+    return paging.page(lines, lambda member: member.member_id)
 
 
 @api.at("POST /rounds/{round_id}/remind", WRITE, msg("Remind who has not answered"))
 def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
-    """Nobody twice within a day, nor more often than the association allows."""
+    """Remind the members that have not answered.
+
+    No member is reminded twice within a day, or more often than the association allows.
+    """
     return Reminded.of(reminders.remind(session, act, round_id=round_id))
 
 
 @api.at("POST /rounds/{round_id}/close", WRITE, msg("Declare a vote carried"))
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
-    """409 with what is missing, unless the quorum is reached."""
+    """Declare the vote carried. Returns 409 with what is missing if the quorum has not been reached."""
     return _round(signoffs.close_round(session, act, round_id=round_id))
 
 
 @api.at("POST /rounds/{round_id}/cancel", WRITE, msg("Cancel a vote"))
 def cancel_round(session: Session, act: Actor, round_id: Id, body: Reason) -> Round:
-    """Everybody on the roll is told."""
+    """Cancel the vote and notify everyone on the roll."""
     return _round(signoffs.cancel_round(session, act, round_id=round_id, reason=body.reason))

@@ -1,4 +1,4 @@
-"""What members have submitted. Their drafts are their own, here as on the pages."""
+"""API operations on submitted works lists. Members' drafts stay private, as on the web pages."""
 
 from datetime import datetime
 from typing import Annotated, Any
@@ -21,7 +21,7 @@ READ, WRITE = Scope.works_read, Scope.works_write
 
 
 class Submission(ResponseModel):
-    """A member's works list as it was submitted; `count` works."""
+    """A member's works list as submitted, with `count` works."""
 
     id: str
     campaign_id: str
@@ -34,7 +34,7 @@ class Submission(ResponseModel):
 
 
 class Identifier(ResponseModel):
-    """A number of a work; `checked`: its check character agrees."""
+    """An identifier of a work. `checked` is true if its check character is valid."""
 
     scheme: str
     value: str
@@ -64,7 +64,7 @@ class Work(ResponseModel):
 
 
 class Claim(ResponseModel):
-    """A work that several members list; `titles` as each of `member_ids` has it."""
+    """A work listed by several members. `titles` holds each member's title, in `member_ids` order."""
 
     id: str
     campaign_id: str
@@ -74,48 +74,51 @@ class Claim(ResponseModel):
     reason: str | None
 
 
-def _claim(one: works.Claim, campaign_id: str) -> Claim:
-    titles, key = [row.title for row in one.rows.values()], digest_of([campaign_id, one.key])[-32:]
-    return Claim.of(one, id=key, campaign_id=campaign_id, member_ids=list(one.rows), titles=titles)
+def _claim(claim: works.Claim, campaign_id: str) -> Claim:
+    titles, key = [row.title for row in claim.rows.values()], digest_of([campaign_id, claim.key])[-32:]
+    return Claim.of(claim, id=key, campaign_id=campaign_id, member_ids=list(claim.rows), titles=titles)
 
 
-def _work(one: works.NumberedRow) -> Work:
-    owners, details = [str(owner) for owner in one.row.co_owners], one.row.as_json().get("details", {})
-    return Work.of(one.row, number=one.number, co_owners=owners, details=details)
+def _work(numbered: works.NumberedRow) -> Work:
+    owners, details = (
+        [str(owner) for owner in numbered.row.co_owners],
+        numbered.row.as_json().get("details", {}),
+    )
+    return Work.of(numbered.row, number=numbered.number, co_owners=owners, details=details)
 
 
 @api.at("GET /campaigns/{campaign_id}/submissions", READ, msg("List the submitted works lists"))
 def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
-    """The latest of each member."""
+    """List each member's latest submission."""
     require_permission(act, Permission.board_read)
-    found = works.submissions(session, campaigns.get(session, act, campaign_id).id)
-    return paging.page(map(Submission.of, found.values()))
+    latest = works.submissions(session, campaigns.get(session, act, campaign_id).id)
+    return paging.page(map(Submission.of, latest.values()))
 
 
 @api.at("GET /submissions/{submission_id}/works", READ, msg("List the works of a list"))
 def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting) -> Page[Work]:
-    """By number."""
-    found = works.submitted_from(
+    """List a submission's works, ordered by number."""
+    rows = works.submitted_from(
         session, act, submission_id=submission_id, first=paging.first, limit=paging.limit + 1
     )
-    return paging.cut([_work(one) for one in found], lambda one: str(one.number))
+    return paging.cut([_work(work) for work in rows], lambda work: str(work.number))
 
 
 @api.at("POST /submissions/{submission_id}/accept", WRITE, msg("Accept a works list"))
 def accept_submission(session: Session, act: Actor, submission_id: Id) -> Submission:
-    """409 where the member has submitted another since."""
+    """Accept a submission. Returns 409 if the member has submitted a newer one."""
     return Submission.of(works.accept(session, act, **works.place_of(session, act, submission_id)))
 
 
 @api.at("POST /submissions/{submission_id}/return", WRITE, msg("Return a works list"))
 def return_submission(session: Session, act: Actor, submission_id: Id, body: Reason) -> Submission:
-    """The member gets a mail, and can change the list again."""
-    place = works.place_of(session, act, submission_id)
-    return Submission.of(works.return_(session, act, reason=body.reason, **place))
+    """Return a submission to the member, who is notified by email and can edit the list again."""
+    target = works.place_of(session, act, submission_id)
+    return Submission.of(works.return_(session, act, reason=body.reason, **target))
 
 
 @api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List the works that several members list"))
 def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
-    """One that is not settled stays out of the letter."""
-    found = works.claims(session, act, campaign_id=campaigns.get(session, act, campaign_id).id)
-    return paging.page(_claim(one, campaign_id) for one in found)
+    """List the works that several members claim. A work is left out of the letter until it is settled."""
+    campaign_claims = works.claims(session, act, campaign_id=campaigns.get(session, act, campaign_id).id)
+    return paging.page(_claim(claim, campaign_id) for claim in campaign_claims)

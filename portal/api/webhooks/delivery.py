@@ -1,7 +1,7 @@
-"""The calls of webhooks: queued from the log, made, tried again, listed, replayed.
+"""Deliver webhooks: enqueue them from the log, send, retry, list and replay them.
 
-A room need not know of webhooks: `queue_calls` compares the log with what each endpoint has been told and
-queues one job an entry; `deliverer` makes the handler that calls.
+Other packages need not know about webhooks. `enqueue_webhooks` compares the log with each endpoint's position
+and enqueues one job per entry; `make_webhook_handler` creates the handler that sends it.
 """
 
 from __future__ import annotations
@@ -33,21 +33,21 @@ from portal.web.components.tables import Slice, cut
 
 JOB: Final = "api.webhook"
 BATCH: Final = 500
-"""Log entries looked at in one go."""
+"""The maximum number of log entries processed per endpoint in one run."""
 TIMEOUT: Final = 15.0
-"""Seconds; the specification recommends 15 to 30."""
+"""In seconds. The Standard Webhooks specification recommends 15 to 30."""
 RETRIES: Final = (
     timedelta(seconds=5),
     *(timedelta(minutes=n) for n in (5, 30)),
     *(timedelta(hours=n) for n in (2, 5, 10, 14, 20, 24)),
 )
-"""The specification's pauses: three days, so that a weekend is outlasted. The queue's end in minutes."""
+"""The specification's retry schedule: three days, to outlast a weekend. The queue's own lasts minutes."""
 _PAGE: Final = 50
 
 
 @dataclass(frozen=True)
 class Attempt:
-    """One call: of which entry, what came back (``detail`` where nothing did), when the next is made."""
+    """One delivery attempt. ``detail`` explains a missing response; ``again_at`` is the next retry."""
 
     id: str
     position: int
@@ -66,26 +66,26 @@ def _is_taken(status: int | None) -> bool:
     return status is not None and 200 <= status < 300
 
 
-# --- the administrator's part ---------------------------------------------------------------------
+# --- Administration ---
 
 
 def attempts(session: Session, act: Actor, *, endpoint_id: str, page: int = 1) -> Slice[Attempt]:
-    """A page of an endpoint's calls, the newest first."""
+    """Return a page of the endpoint's delivery attempts, newest first."""
     require_permission(act, Permission.webhook_replay)
     query = sa.select(WebhookAttempt).where(WebhookAttempt.endpoint_id == endpoint_id)
-    found = session.scalar(sa.select(sa.func.count()).select_from(query.subquery())) or 0
-    page, pages, first = cut(found, page, _PAGE)
+    total = session.scalar(sa.select(sa.func.count()).select_from(query.subquery())) or 0
+    page, pages, first = cut(total, page, _PAGE)
     rows = session.scalars(query.order_by(WebhookAttempt.id.desc()).offset(first).limit(_PAGE)).all()
-    shown = tuple(
+    views = tuple(
         Attempt(row.id, row.position, entry.kind, row.at, row.status, row.detail, row.again_at)
         for row in rows
         if (entry := log.entry(session, act, position=row.position))
     )
-    return Slice(shown, page, pages, found)
+    return Slice(views, page, pages, total)
 
 
 def given_up(session: Session, act: Actor, *, endpoint_id: str) -> list[int]:
-    """The positions of the entries that the endpoint has never taken, and that are tried no more."""
+    """Return the log positions whose delivery to the endpoint has permanently failed."""
     require_permission(act, Permission.webhook_replay)
     latest = (
         sa.select(sa.func.max(WebhookAttempt.id))
@@ -100,9 +100,10 @@ def given_up(session: Session, act: Actor, *, endpoint_id: str) -> list[int]:
 
 
 def replay(session: Session, act: Actor, *, endpoint_id: str, attempt_id: str | None = None) -> int:
-    """Tell again of an attempt's entry (None: of all `given_up`), under the same ids; of how many.
+    """Redeliver one attempt's log entry, or all permanently failed ones if *attempt_id* is None.
 
-    Raises `NotFound`, and `Conflict` for an endpoint that is disabled.
+    The message ids stay the same. Return the number of deliveries enqueued. Raises `NotFound`, or `Conflict`
+    if the endpoint is disabled.
     """
     require_permission(act, Permission.webhook_replay)
     webhooks.in_use(session, endpoint_id)
@@ -118,11 +119,11 @@ def replay(session: Session, act: Actor, *, endpoint_id: str, attempt_id: str | 
     return len(positions)
 
 
-# --- the worker's part ----------------------------------------------------------------------------
+# --- Background jobs ---
 
 
 def is_behind(session: Session, _act: Actor) -> bool:
-    """Whether there are log entries that `queue_calls` has not compared with every endpoint yet."""
+    """Return True if `enqueue_webhooks` has new log entries to process for any endpoint."""
     query = sa.select(WebhookEndpoint.id).where(
         WebhookEndpoint.disabled_at.is_(None), WebhookEndpoint.sent_to < log.size(session)
     )
@@ -130,9 +131,10 @@ def is_behind(session: Session, _act: Actor) -> bool:
 
 
 def queue_calls(session: Session, act: Actor) -> int:
-    """Queue one job for each new log entry and each endpoint that asked for it; how many.
+    """Enqueue a job for each new log entry and subscribed endpoint. Return the number of jobs.
 
-    Safe to repeat: the job's key is endpoint and position, and the place reached is kept with them.
+    Idempotent: a job is keyed by endpoint and position, and the endpoint's position is saved in the same
+    transaction.
     """
     size, queued = log.size(session), 0
     query = sa.select(WebhookEndpoint).where(
@@ -154,7 +156,7 @@ def _queue(session: Session, payload: Mapping[str, Any], at: datetime) -> None:
 
 
 def deliverer(secret_key: Secrets, *, loopback: bool = False) -> Callable[[Actor, Mapping[str, Any]], None]:
-    """The handler of the job `JOB`. *loopback* lets it call this machine, for tests only."""
+    """Return the handler of `WEBHOOK_JOB`. *loopback* allows loopback URLs and is for tests only."""
 
     def deliver(act: Actor, payload: Mapping[str, Any]) -> None:
         if call := db.read(_call, act, payload, secret_key):
@@ -167,29 +169,29 @@ def deliverer(secret_key: Secrets, *, loopback: bool = False) -> Callable[[Actor
 def _call(
     session: Session, act: Actor, payload: Mapping[str, Any], secret_key: Secrets
 ) -> tuple[str, dict[str, str], bytes] | None:
-    """Address, headers and body of a call; None where it is wanted no more."""
+    """Return the URL, headers and body of a delivery, or None if it is no longer needed."""
     row = session.get(WebhookEndpoint, payload["endpoint"])
     entry = log.entry(session, act, position=payload["position"])
     if row is None or row.disabled_at is not None or entry is None:
         return None
     body = canonical(
         {
-            # Full stops, as the specification recommends for event types.
+            # The specification recommends full stops in event types.
             "type": entry.kind.replace(":", "."),
             "timestamp": time_text(entry.at),
             "data": {"subject": entry.subject, "position": entry.position},
         }
     )
-    # The id is the same for every try, so that the receiver can tell a repetition. It must have no full stop.
+    # Retries share the id, so that the receiver can detect duplicates. It must not contain a full stop.
     message_id, timestamp = f"msg_{row.id}_{entry.position}", int(act.at.timestamp())
-    signing = webhooks.secrets_of(row, act.at, secret_key)
+    signing_secrets = webhooks.secrets_of(row, act.at, secret_key)
     headers = {
         "content-type": "application/json",
         "user-agent": "Rensho",
         "webhook-id": message_id,
         "webhook-timestamp": str(timestamp),
         "webhook-signature": " ".join(
-            webhooks.signature(one, message_id, timestamp, body) for one in signing
+            webhooks.signature(secret, message_id, timestamp, body) for secret in signing_secrets
         ),
     }
     return row.url, headers, body
@@ -199,7 +201,7 @@ def _note_attempt(
     session: Session, act: Actor, *, payload: Mapping[str, Any], status: int | None, detail: str
 ) -> None:
     tried, again_at = payload.get("tried", 0), None
-    if status == 410:  # Gone: the receiver wants no more, and the specification says to stop
+    if status == 410:  # Gone: the specification says to disable the endpoint.
         row = db.lock(session, WebhookEndpoint, payload["endpoint"])
         if row.disabled_at is None:
             webhooks.disable(session, act, endpoint_id=row.id)
@@ -219,13 +221,16 @@ def _note_attempt(
     )
 
 
-# --- the call itself ------------------------------------------------------------------------------
+# --- HTTP ---
 
 
 def post(
     url: str, headers: Mapping[str, str], body: bytes, *, loopback: bool = False
 ) -> tuple[int | None, str]:
-    """POST *body*; the status and an empty text, or None and why there is no answer (`portal.lib.http_client`)."""
+    """POST *body* through `portal.lib.http_client`.
+
+    Return the status and an empty string, or None and the reason why there was no response.
+    """
     try:
         answer = http_client.call(
             "POST", url, headers=headers, body=body, reach=EgressPolicy(loopback=loopback), seconds=TIMEOUT

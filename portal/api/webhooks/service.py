@@ -1,7 +1,7 @@
-"""Webhooks after the Standard Webhooks specification: an endpoint is told of each log entry it asked for.
+"""Manage webhook endpoints and their signing secrets, following the Standard Webhooks specification.
 
-What an endpoint is told is that something happened: kind, identifier and time, never what the entry
-says of it. Here are the endpoints and their secrets; the calls are in `portal.api.webhooks.delivery`.
+An endpoint is notified of each log entry that it subscribes to. It receives the kind, the identifier and the
+time, never the entry's content. Delivery is in `portal.api.webhooks.delivery`.
 
 Specification: https://www.standardwebhooks.com (signature ``v1``: HMAC-SHA256 over id.timestamp.body).
 """
@@ -30,15 +30,15 @@ from portal.core.permissions import Permission
 from portal.lib.http_client import checked_url
 
 OVERLAP: Final = timedelta(hours=24)
-"""How long the secret before signs beside a new one."""
+"""How long the previous secret continues to sign after a rotation."""
 ROTATE: Final = "rotate"
-"""What the proof for another secret is bound to, beside the endpoint."""
-_SECRET_PREFIX: Final = "whsec_"  # noqa: S105 - what every secret begins with, by the specification
+"""The step-up binding of a secret rotation, together with the endpoint's id."""
+_SECRET_PREFIX: Final = "whsec_"  # noqa: S105 - the specification's prefix, not a secret
 
 
 @dataclass(frozen=True)
 class EndpointView:
-    """An endpoint as staff see it, with its latest attempt; two secrets sign until ``both_until``."""
+    """An endpoint with its latest delivery attempt. Two secrets sign until ``both_until``."""
 
     id: str
     url: str
@@ -51,17 +51,17 @@ class EndpointView:
     last_detail: str | None
 
 
-# --- pure parts -----------------------------------------------------------------------------------
+# --- Signing ---
 
 
 def signature(secret: str, message_id: str, timestamp: int, body: bytes) -> str:
-    """The ``webhook-signature`` of a call: ``v1,`` and base64. *timestamp* is seconds since 1970."""
+    """Return a ``webhook-signature`` value: ``v1,`` and base64. *timestamp* is in Unix seconds."""
     key = base64.b64decode(secret.removeprefix(_SECRET_PREFIX), validate=True)
     content = f"{message_id}.{timestamp}.".encode() + body
     return "v1," + base64.b64encode(hmac.digest(key, content, "sha256")).decode()
 
 
-# --- use cases ------------------------------------------------------------------------------------
+# --- Endpoints ---
 
 
 def register(
@@ -73,13 +73,14 @@ def register(
     secret_key: Secrets,
     loopback: bool = False,
 ) -> str:
-    """Have *url* told of every entry from now on whose kind begins with one of *kinds* (none: of all).
+    """Subscribe *url* to future log entries whose kind starts with one of *kinds* (all, if empty).
 
-    Returns the secret (``whsec_…``), which is shown once. *secret_key* is the installation's.
+    Return the signing secret (``whsec_…``), which is shown only once. It is stored encrypted with the
+    installation's *secret_key*.
     """
     require_permission(act, Permission.webhook_manage, about=step_up_binding("new"))
     checked_url(url, loopback=loopback)
-    kinds = tuple(kind.replace(".", ":") for kind in kinds)  # a receiver knows them with full stops
+    kinds = tuple(kind.replace(".", ":") for kind in kinds)  # Receivers see kinds with full stops.
     secret = _new_secret()
     row = WebhookEndpoint(
         id=new_id(),
@@ -99,22 +100,23 @@ def register(
 def rotate(
     session: Session, act: Actor, *, endpoint_id: str, secret_key: Secrets, at_once: bool = False
 ) -> str:
-    """A new secret, shown once. Unless *at_once*, the one before signs too during `OVERLAP`.
+    """Replace the endpoint's signing secret and return the new one, which is shown only once.
 
-    Raises `Conflict` for an endpoint that is disabled.
+    Unless *at_once*, the previous secret also signs for `SECRET_OVERLAP`. Raises `Conflict` if the endpoint
+    is disabled.
     """
     require_permission(act, Permission.webhook_manage, about=step_up_binding(ROTATE, endpoint_id))
     row, secret = in_use(session, endpoint_id), _new_secret()
-    # Both in one value, so that a change of the installation's key renews both.
-    kept = secret if at_once else f"{secret} {secrets_of(row, act.at, secret_key)[0]}"
-    row.secret = box(secret_key, "webhooks").encrypt(kept.encode())
+    # Store both in one value, so that rotating the installation's key re-encrypts both.
+    plaintext = secret if at_once else f"{secret} {secrets_of(row, act.at, secret_key)[0]}"
+    row.secret = box(secret_key, "webhooks").encrypt(plaintext.encode())
     row.both_until = None if at_once else act.at + OVERLAP
     log.append(session, act, "api:webhook:rotated", row.id, {"at_once": at_once})
     return secret
 
 
 def disable(session: Session, act: Actor, *, endpoint_id: str) -> None:
-    """Call this endpoint no more. Raises `Conflict` if that is so already."""
+    """Disable the endpoint. Raises `Conflict` if it is already disabled."""
     require_permission(act, Permission.webhook_manage, about=step_up_binding(endpoint_id))
     row = in_use(session, endpoint_id)
     row.disabled_at = act.at
@@ -122,14 +124,14 @@ def disable(session: Session, act: Actor, *, endpoint_id: str) -> None:
 
 
 def endpoints(session: Session, act: Actor) -> tuple[EndpointView, ...]:
-    """All endpoints, the newest first."""
+    """Return all endpoints, newest first."""
     require_permission(act, Permission.webhook_manage, to_look=True)
     rows = session.scalars(sa.select(WebhookEndpoint).order_by(WebhookEndpoint.id.desc()))
     return tuple(_view(session, row, act.at) for row in rows)
 
 
 def endpoint(session: Session, act: Actor, *, endpoint_id: str) -> EndpointView:
-    """One endpoint. Raises `NotFound`."""
+    """Return an endpoint. Raises `NotFound`."""
     require_permission(act, Permission.webhook_manage, to_look=True)
     row = session.get(WebhookEndpoint, endpoint_id)
     if row is None:
@@ -137,11 +139,11 @@ def endpoint(session: Session, act: Actor, *, endpoint_id: str) -> EndpointView:
     return _view(session, row, act.at)
 
 
-# --- for this room --------------------------------------------------------------------------------
+# --- Helpers ---
 
 
 def in_use(session: Session, endpoint_id: str) -> WebhookEndpoint:
-    """The endpoint, locked. Raises `NotFound`, and `Conflict` where it is disabled."""
+    """Lock and return the endpoint. Raises `NotFound`, or `Conflict` if it is disabled."""
     row = db.lock(session, WebhookEndpoint, endpoint_id)
     if row.disabled_at is not None:
         raise Conflict(msg("This endpoint is disabled already."))
@@ -149,9 +151,9 @@ def in_use(session: Session, endpoint_id: str) -> WebhookEndpoint:
 
 
 def secrets_of(row: WebhookEndpoint, at: datetime, secret_key: Secrets) -> list[str]:
-    """The secrets that sign at this time, the newest first."""
-    kept = box(secret_key, "webhooks").decrypt(row.secret).decode().split()
-    return kept if _both_until(row, at) else kept[:1]
+    """Return the signing secrets that are valid at *at*, newest first."""
+    stored = box(secret_key, "webhooks").decrypt(row.secret).decode().split()
+    return stored if _both_until(row, at) else stored[:1]
 
 
 def _both_until(row: WebhookEndpoint, at: datetime) -> datetime | None:
