@@ -1,1 +1,1 @@
-"""The desk: pages that look over several rooms."""
+"""The dashboard: pages that combine data from several features."""

@@ -1,4 +1,4 @@
-"""The pictures of a campaign with their words, each with the table behind it."""
+"""Build a campaign's charts, each with its labels and data table."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ from portal.works.views import charts
 
 
 def every(found: Figures, now: datetime) -> dict[str, ChartFigure]:
-    """All pictures of a campaign by name, in the order of the page."""
-    shown = (
+    """Return all of a campaign's charts by name, in page order."""
+    figures = (
         quorum(found.vote),
         approvals(found.vote, now),
         participation(found.categories),
@@ -36,62 +36,65 @@ def every(found: Figures, now: datetime) -> dict[str, ChartFigure]:
         stages(found),
         happenings(found.happenings),
     )
-    return {one.name: one for one in shown}
+    return {figure.name: figure for figure in figures}
 
 
 def quorum(vote: Vote | None) -> ChartFigure:
-    """Each condition: what there is, what is needed, what is still possible."""
-    given = _meters(vote.verdict.conditions, vote.best.conditions) if vote else []
+    """Chart each quorum condition: the current, required and best possible value."""
+    meters = _meters(vote.verdict.conditions, vote.best.conditions) if vote else []
     title = gettext("Quorum")
-    words = ". ".join(f"{one.label}: {one.shown}" for one in given)
-    said = ChartLabels("quorum", title, words)
+    description = ". ".join(f"{meter.label}: {meter.shown}" for meter in meters)
+    labels = ChartLabels("quorum", title, description)
     return ChartFigure(
         "quorum",
         title,
         drawings(
             lambda width: bars.meters(
-                given,
-                said=said,
+                meters,
+                said=labels,
                 have=gettext("now"),
                 possible=gettext("if all who are left approve"),
                 need=gettext("needed, or the most allowed"),
                 width=width,
             )
         )
-        if given
+        if meters
         else (),
         table(
             [gettext("Condition"), gettext("Now"), gettext("Needed or allowed"), gettext("Possible")],
-            [(one.label, one.have, one.need, one.possible) for one in given],
+            [(meter.label, meter.have, meter.need, meter.possible) for meter in meters],
         ),
         gettext("No vote has been opened yet."),
     )
 
 
 def _meters(now: Sequence[Condition], best: Sequence[Condition], depth: int = 0) -> list[Meter]:
-    """The conditions with the parts of each below it, set in."""
-    found = []
-    for one, other in zip(now, best, strict=True):
-        more = one.have > one.need and one.kind != "declines_at_most"
-        said = gettext("%(have)s (%(need)s needed)") if more else gettext("%(have)s of %(need)s")
-        shown = said % {"have": one.have, "need": one.need}
-        label = one.sentence.render(language())
-        found.append(Meter(label, one.have, one.need, other.have, shown, depth))
-        found += _meters(one.parts, other.parts, depth + 1)
-    return found
+    """Flatten the conditions into meters, with each one's parts indented below it."""
+    meters = []
+    for condition, best_case in zip(now, best, strict=True):
+        more = condition.have > condition.need and condition.kind != "declines_at_most"
+        template = gettext("%(have)s (%(need)s needed)") if more else gettext("%(have)s of %(need)s")
+        text = template % {"have": condition.have, "need": condition.need}
+        label = condition.sentence.render(language())
+        meters.append(Meter(label, condition.have, condition.need, best_case.have, text, depth))
+        meters += _meters(condition.parts, best_case.parts, depth + 1)
+    return meters
 
 
 def approvals(vote: Vote | None, now: datetime) -> ChartFigure:
-    """Approvals over time against deadline and quorum."""
+    """Chart the approvals over time, with the deadline and the quorum."""
     title = gettext("Approvals over time")
     head = [gettext("Time"), gettext("Approvals")]
     nothing = gettext("No vote has been opened yet.")
     if vote is None:
         return ChartFigure("approvals", title, (), table(head, ()), nothing)
     tally, round_ = vote.verdict.tally, vote.round
-    needed = next((one.need for one in vote.verdict.conditions if one.kind in {"count", "share"}), None)
-    standing = vote.approvals[-1][1] if vote.approvals else 0
-    given = Approvals(
+    needed = next(
+        (condition.need for condition in vote.verdict.conditions if condition.kind in {"count", "share"}),
+        None,
+    )
+    count = vote.approvals[-1][1] if vote.approvals else 0
+    series = Approvals(
         acts=vote.approvals,
         opened=localised(round_.opened_at, style()),
         deadline=round_.deadline,
@@ -99,24 +102,24 @@ def approvals(vote: Vote | None, now: datetime) -> ChartFigure:
         needed=needed,
         roll=tally.roll,
     )
-    words = Words(
-        approvals=ngettext("%(num)s approval", "%(num)s approvals", standing),
+    captions = Words(
+        approvals=ngettext("%(num)s approval", "%(num)s approvals", count),
         quorum=gettext("quorum %(n)s", n=needed),
         deadline=gettext("deadline %(date)s", date=_day(round_.deadline)),
         day=_day,
     )
-    sentence = gettext("%(have)s of %(roll)s members approve.", have=standing, roll=tally.roll)
-    said = ChartLabels("approvals", title, f"{sentence} {words.deadline}.")
-    draw = _drawn(given, said, words)
+    sentence = gettext("%(have)s of %(roll)s members approve.", have=count, roll=tally.roll)
+    labels = ChartLabels("approvals", title, f"{sentence} {captions.deadline}.")
+    draw = _drawn(series, labels, captions)
     return ChartFigure("approvals", title, drawings(draw), table(head, vote.approvals), nothing)
 
 
-def _drawn(given: Approvals, said: ChartLabels, words: Words) -> Callable[[float], Picture]:
-    return lambda width: timelines.signoffs_over_time(given, said=said, words=words, width=width)
+def _drawn(series: Approvals, said: ChartLabels, words: Words) -> Callable[[float], Picture]:
+    return lambda width: timelines.signoffs_over_time(series, said=said, words=words, width=width)
 
 
 def _day(at: datetime) -> str:
-    """A day without its year, in the reader's zone: "Nov 24", "11月24日"."""
+    """Format a date without its year, in the user's time zone: "Nov 24", "11月24日"."""
     return str(format_skeleton("MMMd", localised(at, style()), locale=locale_of(language())))
 
 
@@ -129,19 +132,19 @@ def _answers() -> tuple[str, str, str, str]:
 
 
 def participation(lines: Sequence[CategoryLine]) -> ChartFigure:
-    """Who approves, by category."""
+    """Chart the members' answers by category."""
     title = gettext("Participation by category")
     names = _answers()
     stacks = [Stack(category(line.category), line.parts) for line in lines]
-    words = "; ".join(f"{one.label}: {_listed(names, one.parts)}" for one in stacks)
-    said = ChartLabels("participation", title, words)
+    description = "; ".join(f"{stack.label}: {_listed(names, stack.parts)}" for stack in stacks)
+    labels = ChartLabels("participation", title, description)
     return ChartFigure(
         "participation",
         title,
-        drawings(lambda width: bars.stacked(stacks, said=said, names=names, width=width)) if lines else (),
+        drawings(lambda width: bars.stacked(stacks, said=labels, names=names, width=width)) if lines else (),
         table(
             [gettext("Category"), *names, gettext("Members")],
-            [(one.label, *one.parts, one.total) for one in stacks],
+            [(stack.label, *stack.parts, stack.total) for stack in stacks],
         ),
         gettext("No member has been asked yet."),
     )
@@ -152,35 +155,37 @@ def _listed(names: Sequence[str], parts: Sequence[int]) -> str:
 
 
 def standing(tally: Tally) -> ChartFigure:
-    """What a member may see of a vote that shows its count: how many approve, and no more."""
+    """Chart the totals that members may see of a vote whose count is visible."""
     title = gettext("How the vote stands")
     names = _answers()[:3]
     parts = (tally.approved + tally.held, tally.declined + tally.abstained, tally.unanswered)
     stacks = [Stack(gettext("Members"), parts)]
-    said = ChartLabels("standing", title, _listed(names, parts))
+    labels = ChartLabels("standing", title, _listed(names, parts))
     return ChartFigure(
         "standing",
         title,
-        drawings(lambda width: bars.stacked(stacks, said=said, names=names, width=width)),
+        drawings(lambda width: bars.stacked(stacks, said=labels, names=names, width=width)),
         table([*names, gettext("Members")], [(*parts, tally.roll)]),
         "",
     )
 
 
 def places(found: WorksFigures, bases: Mapping[str, int]) -> ChartFigure:
-    """Where works claim rights, and where members are based."""
+    """Map the territories in which rights are claimed, and the countries of the members."""
     title = gettext("Territories")
     rows = [
         (country(code), found.territories.get(code, 0), bases.get(code, 0))
         for code in {*found.territories, *bases}
     ]
     rows.sort(key=lambda row: (-row[1], -row[2], row[0]))
-    most = ", ".join(f"{name} {n}" for name, n, _ in rows[:10] if n)
-    said = ChartLabels("territories", title, gettext("Works by territory: %(list)s", list=most or "0"))
+    top_territories = ", ".join(f"{name} {n}" for name, n, _ in rows[:10] if n)
+    labels = ChartLabels(
+        "territories", title, gettext("Works by territory: %(list)s", list=top_territories or "0")
+    )
     return ChartFigure(
         "territories",
         title,
-        one_drawing(maps.territories(found.territories, bases, said=said)) if rows else (),
+        one_drawing(maps.territories(found.territories, bases, said=labels)) if rows else (),
         table(
             [gettext("Territory"), gettext("Works"), gettext("Members")],
             [*rows, (gettext("worldwide"), found.worldwide, 0), (gettext("not said"), found.silent, 0)],
@@ -190,33 +195,33 @@ def places(found: WorksFigures, bases: Mapping[str, int]) -> ChartFigure:
     )
 
 
-def _beside_the_map(found: WorksFigures, bases: Mapping[str, int]) -> str:
-    """What the map means, and what is not on it."""
-    worldwide, silent = found.worldwide, found.silent
-    missing = sum(not maps.is_drawn(code) for code in {*found.territories, *bases})
+def _beside_the_map(works: WorksFigures, bases: Mapping[str, int]) -> str:
+    """Return the map's note: what the symbols mean, and what is not drawn."""
+    worldwide, silent = works.worldwide, works.silent
+    missing = sum(not maps.is_drawn(code) for code in {*works.territories, *bases})
     notes = [
         gettext("A number says for how many works rights are claimed there; a ring, that members are there."),
         ngettext("%(num)s work is claimed worldwide.", "%(num)s works are claimed worldwide.", worldwide),
         ngettext("%(num)s work names no territory.", "%(num)s works name no territory.", silent),
         ngettext("%(num)s territory is not drawn.", "%(num)s territories are not drawn.", missing),
     ]
-    said = [note for note, n in zip(notes, (1, worldwide, silent, missing), strict=True) if n]
-    return ("" if language() == "ja" else " ").join(said)
+    relevant = [note for note, n in zip(notes, (1, worldwide, silent, missing), strict=True) if n]
+    return ("" if language() == "ja" else " ").join(relevant)
 
 
 def stages(found: Figures) -> ChartFigure:
-    """The ladder of a dispute: where it is, and when it got there."""
+    """Chart the campaign's stages, with the current one and the date each was reached."""
     title = gettext("Stages")
     rungs = [
         Rung(
-            word.render(language()),
+            label.render(language()),
             _date(found.reached[stage]) if stage in found.reached else "",
             stage == found.campaign.stage,
         )
-        for stage, word in STAGE_WORDS.items()
+        for stage, label in STAGE_WORDS.items()
     ]
-    here = next((one.label for one in rungs if one.here), "")
-    said = ChartLabels("stages", title, gettext("The campaign is at: %(stage)s.", stage=here))
+    current = next((step.label for step in rungs if step.here), "")
+    labels = ChartLabels("stages", title, gettext("The campaign is at: %(stage)s.", stage=current))
     rows: list[tuple[str, str | datetime, str]] = [
         (rung.label, found.reached.get(stage, "–"), gettext("here") if rung.here else "")
         for rung, stage in zip(rungs, STAGE_WORDS, strict=True)
@@ -224,26 +229,26 @@ def stages(found: Figures) -> ChartFigure:
     return ChartFigure(
         "stages",
         title,
-        drawings(lambda width: timelines.ladder(rungs, said=said, width=width)),
+        drawings(lambda width: timelines.ladder(rungs, said=labels, width=width)),
         table([gettext("Stage"), gettext("Reached"), gettext("Now")], rows),
         "",
     )
 
 
 def happenings(found: Sequence[Happening]) -> ChartFigure:
-    """What happened when; what happened alike on one day stands once in the picture."""
+    """Chart the campaign's timeline. Identical events on the same day are drawn once."""
     title = gettext("Timeline")
     events: list[Event] = []
-    for one in found:
-        when, text = _date(one.at), one.what.render(language())
+    for item in found:
+        when, text = _date(item.at), item.what.render(language())
         if not any((other.when, other.text) == (when, text) for other in events):
-            events.append(Event(one.at, when, text))
-    said = ChartLabels("timeline", title, ". ".join(f"{one.when}: {one.text}" for one in events))
+            events.append(Event(item.at, when, text))
+    labels = ChartLabels("timeline", title, ". ".join(f"{item.when}: {item.text}" for item in events))
     return ChartFigure(
         "timeline",
         title,
-        drawings(lambda width: timelines.timeline(events, said=said, width=width)),
-        table([gettext("Time"), gettext("What happened")], [(one.at, _text(one.what)) for one in found]),
+        drawings(lambda width: timelines.timeline(events, said=labels, width=width)),
+        table([gettext("Time"), gettext("What happened")], [(item.at, _text(item.what)) for item in found]),
         "",
     )
 

@@ -1,4 +1,4 @@
-"""The tables of a campaign, as CSV files for spreadsheets: the board at once, all of them by the worker."""
+"""Export a campaign's tables as CSV: the board directly, or all tables as a ZIP in a background task."""
 
 from __future__ import annotations
 
@@ -54,12 +54,12 @@ EXHIBITS: Final = (
 
 
 def board_csv(lines: Iterable[MemberLine], heard: Mapping[str, Contact]) -> bytes:
-    """These lines of the board's table: how far each member is, and the last contact with it."""
+    """Return the board's *lines* as CSV, with each member's progress and last contact."""
     rows: list[list[str | int]] = []
     for line in lines:
-        one = heard[line.member_id]
+        contact = heard[line.member_id]
         names = [line.names.get(code, "") for code in ("en", "ja")]
-        reminded = one.reminders[-1].at if one.reminders else None
+        reminded = contact.reminders[-1].at if contact.reminders else None
         rows.append(
             [
                 *names,
@@ -68,10 +68,10 @@ def board_csv(lines: Iterable[MemberLine], heard: Mapping[str, Contact]) -> byte
                 line.works,
                 _time(line.read_at),
                 _time(line.answered_at),
-                _time(one.at),
-                one.code,
-                " ".join(one.lost),
-                len(one.reminders),
+                _time(contact.at),
+                contact.code,
+                " ".join(contact.lost),
+                len(contact.reminders),
                 _time(reminded),
             ]
         )
@@ -83,30 +83,30 @@ def _time(at: datetime | None) -> str:
 
 
 def exhibits_csv(found: Iterable[evidence.ExhibitView]) -> bytes:
-    """The campaign's exhibits, without their files."""
+    """Return the exhibits' details as CSV, without their files."""
     lines: list[list[str | int]] = [
         [
-            one.number,
-            one.title.get("en", ""),
-            one.title.get("ja", ""),
-            one.captured_at.isoformat(timespec="seconds"),
-            one.url or "",
-            one.product or "",
-            one.prompt or "",
-            one.file_name,
-            one.size,
-            one.sha256,
+            exhibit.number,
+            exhibit.title.get("en", ""),
+            exhibit.title.get("ja", ""),
+            exhibit.captured_at.isoformat(timespec="seconds"),
+            exhibit.url or "",
+            exhibit.product or "",
+            exhibit.prompt or "",
+            exhibit.file_name,
+            exhibit.size,
+            exhibit.sha256,
         ]
-        for one in found
+        for exhibit in found
     ]
     return works_tables.csv_file([EXHIBITS, *lines])
 
 
-# --- all of them ----------------------------------------------------------------------------------
+# --- ZIP export ---
 
 
 def ask(session: Session, act: Actor, *, campaign_id: str) -> str:
-    """Have all tables of a campaign written into one ZIP file, for staff; the errand's id."""
+    """Enqueue a background task that exports all of a campaign's tables as a ZIP. Return the task's id."""
     require_permission(act, Permission.board_read)
     board = progress.board(session, act, campaign_id)
     title = board.campaign.title
@@ -124,7 +124,7 @@ def ask(session: Session, act: Actor, *, campaign_id: str) -> str:
 
 
 def tabler(files: Files) -> Work:
-    """Writes them with the rights of whoever asked; a works list is read when its turn comes."""
+    """Return the export task's handler. It uses the requester's rights and loads one works list at a time."""
 
     def make(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
@@ -133,8 +133,8 @@ def tabler(files: Files) -> Work:
         data = archive.zipped(paths, act.at, progress)
         progress(len(paths), len(paths))
         file = File(files.put(data), "campaign-tables.zip", "application/zip", len(data))
-        said = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
-        return TaskResult(lambda _session, _act: said, file)
+        summary = msg_plural("The bundle has %(n)s file.", "The bundle has %(n)s files.", len(paths))
+        return TaskResult(lambda _session, _act: summary, file)
 
     return make
 

@@ -1,4 +1,4 @@
-"""The board's table: its columns and filters, and the lines as an address asks for them. Pure."""
+"""The columns, filters, sorting and pagination of the campaign board's table."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ ANSWERS: Final[Mapping[str, LazyMessage]] = {
     "answered": msg("has answered"),
     "lost": msg("mail came back"),
 }
-"""What the filter of the vote offers."""
+"""The options of the vote filter."""
 
 
 def spec(board: Board, language: str) -> Spec:
-    """What the board's table can do; states are offered with how many members are in them."""
+    """Return the board table's columns and filters. Each progress option includes its member count."""
     states = tuple(
-        (one.value, f"{word.render(language)} ({board.sums.progress[one]})")
-        for one, (word, _tone) in PROGRESS_WORDS.items()
+        (value.value, f"{label.render(language)} ({board.sums.progress[value]})")
+        for value, (label, _tone) in PROGRESS_WORDS.items()
     )
-    categories = tuple((one, category_words(one)) for one in board.sums.categories)
+    categories = tuple((value, category_words(value)) for value in board.sums.categories)
     return Spec(
         columns=(
             Column("name", msg("Member")),
@@ -47,14 +47,14 @@ def spec(board: Board, language: str) -> Spec:
 
 
 def needs_contacts(wanted: TableQuery) -> bool:
-    """Whether `shown` has to know everybody's last contact."""
+    """Return True if `select_board_page` needs every member's last contact for this query."""
     return wanted.sort == "last" or wanted.of("vote") == "lost"
 
 
 def shown(
     table: Spec, wanted: TableQuery, board: Board, contacts: Mapping[str, Contact]
 ) -> Slice[MemberLine]:
-    """The page of lines that is asked for."""
+    """Filter and sort the board's rows, and return the requested page."""
     if wanted.sort == "name" and not (wanted.filtered or wanted.descending):
         return paged(table, wanted, board.lines)
     words = normalization.asked(wanted.text) or ((),)
@@ -69,9 +69,9 @@ def shown(
             or normalization.contains(normalization.kept((*line.names.values(), line.reading)), words)
         )
     ]
-    place = {line.member_id: number for number, line in enumerate(lines)}
+    positions = {line.member_id: number for number, line in enumerate(lines)}
     keys: dict[str, Callable[[MemberLine], Any]] = {
-        "name": lambda line: place[line.member_id],
+        "name": lambda line: positions[line.member_id],
         "category": lambda line: normalization.fold_latin(line.category) or line.category,
         "state": lambda line: _FAR[line.progress],
         "works": lambda line: line.works if line.submitted else None,
@@ -80,19 +80,20 @@ def shown(
     return arranged(table, wanted, lines, keys)
 
 
-def _answers(wanted: str, line: MemberLine, contacts: Mapping[str, Contact]) -> bool:
-    if wanted == "lost":
+def _answers(selected: str, line: MemberLine, contacts: Mapping[str, Contact]) -> bool:
+    if selected == "lost":
         return bool(contacts[line.member_id].lost)
-    return not wanted or (line.on_roll and (line.answered_at is None) == (wanted == "missing"))
+    return not selected or (line.on_roll and (line.answered_at is None) == (selected == "missing"))
 
 
 def rungs(line: MemberLine) -> tuple[tuple[LazyMessage, str], ...]:
-    """The five steps of a member, each with how it stands: ``done``, ``part``, ``no`` or ``open``."""
+    """Return a member's five progress steps, each with its state: ``done``, ``part``, ``no`` or ``open``."""
     part = dict.fromkeys((MemberProgress.waiting, MemberProgress.reserved, MemberProgress.abstained), "part")
     answer = {MemberProgress.approved: "done", **part}
     answered = "open" if line.answered_at is None else answer.get(line.progress, "no")
     takes_part = {None: "open", True: "done", False: "no"}[line.takes_part]
-    read = line.read_at is not None or line.answered_at is not None  # the page of the decision shows the text
+    # The sign-off page shows the text, so answering implies reading.
+    read = line.read_at is not None or line.answered_at is not None
     return (
         (msg("asked"), "done"),
         (msg("takes part"), takes_part),

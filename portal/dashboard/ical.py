@@ -33,7 +33,10 @@ def deadlines(session: Session, act: Actor) -> str:
 
 
 def _build_demand_events(session: Session, act: Actor, campaign_id: str) -> Iterator[tuple[str, ...]]:
-    """Yield all-day events for letters in force. A demand's text is omitted: third parties host calendars."""
+    """Yield all-day events for the demands of letters in force.
+
+    A demand's text is omitted, because third parties host calendars.
+    """
     overview = correspondence.correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
     for letter in overview.issues:
         issue = letter.issue

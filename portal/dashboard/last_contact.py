@@ -1,4 +1,4 @@
-"""When the association and each member last had to do with each other in a campaign, and what that was."""
+"""The time and type of the last contact between the association and each member in a campaign."""
 
 from __future__ import annotations
 
@@ -32,20 +32,21 @@ PROGRESS_WORDS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
     MemberProgress.declined: (msg("declines"), "bad"),
 }
 LOST: Final = frozenset({"bounced", "failed"})
-"""States of a message that did not arrive."""
+"""The states of an email that was not delivered."""
 
 
 @dataclass(frozen=True)
 class Contact:
-    """The latest mail to a member's people, or its latest act; ``at`` is None where there was neither.
+    """The latest email to a member's users, or the member's latest action. ``at`` is None if neither exists.
 
-    ``lost`` are addresses whose latest mail did not arrive; ``reminders`` are those of the present vote.
+    ``lost`` lists the email addresses whose latest message was not delivered. ``reminders`` are those sent
+    for the current vote.
     """
 
     at: datetime | None
     what: LazyMessage
     code: str
-    """What it was, for machines: a mail's template, else how far the member came."""
+    """The machine-readable type: the email's template, or the member's progress state."""
     lost: tuple[str, ...] = ()
     reminders: tuple[signoffs.ReminderView, ...] = ()
 
@@ -53,7 +54,7 @@ class Contact:
 def contacts(
     session: Session, act: Actor, board: Board, lines: Sequence[MemberLine] | None = None
 ) -> Mapping[str, Contact]:
-    """By member id, for *lines* or else everybody on the board; as many statements for many as for few."""
+    """Return the last contact by member id, for *lines* or the whole board, in a fixed number of queries."""
     require_permission(act, Permission.board_read)
     lines = board.lines if lines is None else lines
     sent = outbox.latest_of_campaign(session, board.campaign.id, since=board.campaign.created_at)
@@ -62,7 +63,7 @@ def contacts(
     return {
         line.member_id: _contact(
             line,
-            {one.email: sent[one.id] for one in seats.get(line.member_id, ()) if one.id in sent},
+            {seat.email: sent[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in sent},
             reminded.get(line.member_id, ()),
         )
         for line in lines
@@ -72,10 +73,10 @@ def contacts(
 def _contact(
     line: MemberLine, mails: Mapping[str, outbox.Latest], reminders: tuple[signoffs.ReminderView, ...]
 ) -> Contact:
-    lost = tuple(sorted(email for email, one in mails.items() if one.state in LOST))
-    newest = max(mails.values(), key=lambda one: one.at, default=None)
-    # A receipt follows an act at the same time; what the member did says more.
+    lost = tuple(sorted(email for email, mail in mails.items() if mail.state in LOST))
+    newest = max(mails.values(), key=lambda mail: mail.at, default=None)
+    # A receipt is sent at the same time as the action; the action is more informative.
     if newest is not None and (line.last is None or newest.at > line.last):
-        what = KIND_WORDS.get(newest.template, msg("Message"))
-        return Contact(newest.at, what, newest.template, lost, reminders)
+        label = KIND_WORDS.get(newest.template, msg("Message"))
+        return Contact(newest.at, label, newest.template, lost, reminders)
     return Contact(line.last, PROGRESS_WORDS[line.did][0], line.did.value, lost, reminders)

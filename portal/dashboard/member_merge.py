@@ -1,8 +1,8 @@
-"""Merging two entries of one member, over all rooms: first what would happen, then the deed.
+"""Merge duplicate member entries across all features: preview first, then apply.
 
-A company that was entered twice has two pages, two lists and, worst, two votes. Each room says what of the
-entry goes over to the one that stays, what remains as history, and what stands against it; what is shown is
-what is confirmed, by its digest.
+A company that was entered twice has two pages, two works lists and two votes. Each feature reports what moves
+to the surviving entry, what remains as history and what blocks the merge. A digest ensures that the user
+confirms exactly the preview that was shown.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from portal.works import member_merge as works_member_merge
 
 @dataclass(frozen=True)
 class Plan:
-    """What merging the entry *twin* into *kept* would do."""
+    """The effect of merging the duplicate entry ``twin`` into ``kept``."""
 
     kept: registry.MemberView
     twin: registry.MemberView
@@ -39,27 +39,27 @@ class Plan:
 
     @cached_property
     def digest(self) -> str:
-        """Of all that is shown, so that nothing else is done than what was read."""
+        """The digest of everything in the preview, so that only the reviewed plan is applied."""
         parts = (self.moving.refusals, self.moving.moves, self.moving.stays)
         return digest_of(
-            [self.kept.digest, self.twin.digest, [[one.as_json() for one in part] for part in parts]]
+            [self.kept.digest, self.twin.digest, [[message.as_json() for message in part] for part in parts]]
         )
 
 
 def plan(session: Session, act: Actor, *, kept_id: str, twin_id: str) -> Plan:
-    """What would happen, for whoever may do it. Raises `NotFound`."""
+    """Return the preview of a merge. Requires the permission to merge. Raises `NotFound`."""
     require_permission(act, Permission.member_merge, to_look=True)
     return _plan(session, act, kept_id, twin_id)
 
 
 def _plan(session: Session, act: Actor, kept_id: str, twin_id: str) -> Plan:
-    kept, twin = registry.member(session, kept_id), registry.member(session, twin_id)
+    survivor, twin = registry.member(session, kept_id), registry.member(session, twin_id)
     ids = {"twin_id": twin_id, "kept_id": kept_id}
     pair = members_member_merge.moving(session, **ids)
     if kept_id == twin_id:
-        return Plan(kept, twin, pair)
+        return Plan(survivor, twin, pair)
     return Plan(
-        kept,
+        survivor,
         twin,
         together(
             (
@@ -76,8 +76,8 @@ def _plan(session: Session, act: Actor, kept_id: str, twin_id: str) -> Plan:
 
 
 def _sign_in(session: Session, twin_id: str) -> Iterator[LazyMessage]:
-    for one in identity.providers_of(session, twin_id):
-        yield msg("Sign-in with the company’s own accounts: %(name)s", name=one.name)
+    for provider in identity.providers_of(session, twin_id):
+        yield msg("Sign-in with the company’s own accounts: %(name)s", name=provider.name)
 
 
 def _inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
@@ -94,23 +94,24 @@ def _said(session: Session, twin_id: str) -> Iterator[LazyMessage]:
 
 
 def merge(session: Session, act: Actor, *, kept_id: str, twin_id: str, shown: str) -> None:
-    """Merge the entry *twin_id* into *kept_id*. It is not undone.
+    """Merge the entry *twin_id* into *kept_id*. This cannot be undone.
 
-    *shown*: the digest of the plan that was read. Raises `StaleDataError` where it is another now, `Conflict` where
-    something stands against it, `NotFound`. Who opens a vote, invites or merges at the same moment waits.
+    *shown* is the digest of the reviewed preview. Concurrent attempts to open a vote, invite or merge wait on
+    the locks. Raises `StaleDataError` if the preview has changed, `Conflict` if something blocks the merge,
+    or `NotFound`.
     """
     require_permission(act, Permission.member_merge, about=step_up_binding(kept_id, twin_id, shown))
     if kept_id == twin_id:
         raise NotFound
     member_merge.hold_all(session, member_ids=(kept_id, twin_id))
     members_member_merge.hold_both(session, twin_id=twin_id, kept_id=kept_id)
-    found = _plan(session, act, kept_id, twin_id)
-    if found.digest != shown:
+    preview = _plan(session, act, kept_id, twin_id)
+    if preview.digest != shown:
         raise StaleDataError(
             msg("Something about the two entries changed meanwhile. Read again what will happen.")
         )
-    if found.moving.refusals:
-        raise Conflict(found.moving.refusals[0])
+    if preview.moving.refusals:
+        raise Conflict(preview.moving.refusals[0])
     ids = {"twin_id": twin_id, "kept_id": kept_id}
     member_merge.move_member(session, act, **ids)
     works_member_merge.move_member(session, act, **ids)

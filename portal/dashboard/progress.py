@@ -1,4 +1,4 @@
-"""How a campaign stands, gathered from the rooms: for a member its steps, for staff the board."""
+"""Campaign progress, collected from all features: a member's checklist and the staff's board."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from portal.works import service as works
 
 
 class MemberProgress(StrEnum):
-    """How far a member has come in a campaign."""
+    """A member's progress in a campaign."""
 
     invited = "invited"
     declined_part = "declined_part"
@@ -44,9 +44,10 @@ class MemberProgress(StrEnum):
 
 @dataclass(frozen=True)
 class MemberLine:
-    """A member on the board. ``works`` is the number in its latest submission; ``last`` its last act.
+    """A member's row on the board.
 
-    ``did`` is what that was. ``takes_part`` is None while the member has not said.
+    ``works`` is the size of its latest submission. ``last`` is the time of its latest action and ``did`` is
+    that action. ``takes_part`` is None until the member has answered the invitation.
     """
 
     member_id: str
@@ -66,13 +67,13 @@ class MemberLine:
 
     @property
     def is_missing(self) -> bool:
-        """Whether the vote waits for this member."""
+        """Whether the member is on the roll and has not answered yet."""
         return self.on_roll and self.answered_at is None
 
 
 @dataclass(frozen=True)
 class Situation:
-    """How a campaign stands as a whole, for staff. ``asked``: how many members were."""
+    """The overall status of a campaign, for staff. ``asked`` is the number of invited members."""
 
     campaign: campaigns.CampaignView
     letter: drafting.LetterView | None
@@ -85,7 +86,7 @@ class Situation:
 
 @dataclass(frozen=True)
 class Sums:
-    """The board's lines counted. ``on_roll`` and ``missing`` are by category."""
+    """The totals of the board's rows. ``on_roll`` and ``missing`` are by category."""
 
     progress: Counter[MemberProgress]
     categories: tuple[str, ...]
@@ -97,7 +98,7 @@ class Sums:
 
     @classmethod
     def of(cls, lines: Sequence[MemberLine]) -> Sums:
-        """Count *lines*."""
+        """Compute the totals of *lines*."""
         return cls(
             progress=Counter(line.progress for line in lines),
             categories=tuple(sorted({line.category for line in lines})),
@@ -111,7 +112,7 @@ class Sums:
 
 @dataclass(frozen=True)
 class Board(Situation):
-    """The same with a line for each member, in the order in which the reader looks names up."""
+    """A campaign's status with one row per member, in the name order of the user's language."""
 
     lines: tuple[MemberLine, ...]
     sums: Sums
@@ -120,7 +121,7 @@ class Board(Situation):
 
 @dataclass(frozen=True)
 class Steps:
-    """What a member still has to do in a campaign. ``answered``: comments of its that are answered."""
+    """A member's status in a campaign. ``answered`` counts its comments that have received an answer."""
 
     campaign: campaigns.CampaignView
     own: campaigns.Participant
@@ -133,7 +134,7 @@ class Steps:
     claims: int
     answered: int
     signed: str | None = None
-    """The revision of the letter that the member approved last."""
+    """The id of the revision that the member approved most recently."""
 
 
 _VOICES: Mapping[VoteChoice, MemberProgress] = {
@@ -145,22 +146,27 @@ _VOICES: Mapping[VoteChoice, MemberProgress] = {
 
 
 def current_letter(session: Session, act: Actor, campaign_id: str) -> drafting.LetterView | None:
-    """The letter the campaign is about now: the one on its way through a vote, else the newest.
+    """Return the campaign's current letter: the one with a vote in progress, else the newest.
 
-    One that was given up does not count. Whoever begins the next letter does not lose sight of the vote.
+    Abandoned letters are ignored. Preferring the vote keeps it visible when the next letter is started.
     """
-    found = [
-        one
-        for one in drafting.letters_of(session, act, campaign_id=campaign_id)
-        if not (one.supplements and act.member_id in one.supplements.signed)  # asks nothing of who has signed
+    candidates = [
+        letter
+        for letter in drafting.letters_of(session, act, campaign_id=campaign_id)
+        # Skip supplements for members that already signed.
+        if not (letter.supplements and act.member_id in letter.supplements.signed)
     ]
-    alive = sorted((one for one in found if one.abandoned_at is None), key=lambda one: -one.number)
-    return next((one for one in alive if _is_under_way(session, one.id)), alive[0] if alive else None)
+    active = sorted(
+        (letter for letter in candidates if letter.abandoned_at is None), key=lambda letter: -letter.number
+    )
+    return next(
+        (letter for letter in active if _is_under_way(session, letter.id)), active[0] if active else None
+    )
 
 
 def _is_under_way(session: Session, letter_id: str) -> bool:
-    """Whether a vote on the letter is open, or carried and not issued yet."""
-    last = max(signoffs.rounds_of(session, letter_id), key=lambda one: one.number, default=None)
+    """Return True if the letter's vote is open, or carried but the letter is not yet issued."""
+    last = max(signoffs.rounds_of(session, letter_id), key=lambda round_: round_.number, default=None)
     if last is None or letters.issue_of_letter(session, letter_id) is not None:
         return False
     officers = last.countersigning
@@ -168,12 +174,12 @@ def _is_under_way(session: Session, letter_id: str) -> bool:
 
 
 def situation(session: Session, act: Actor, campaign_id: str) -> Situation:
-    """What staff need to know of a campaign to see what is next."""
+    """Return a campaign's overall status, from which staff determine the next step."""
     require_permission(act, Permission.board_read)
     campaign = campaigns.get(session, act, campaign_id)
     letter = current_letter(session, act, campaign_id)
     rounds = signoffs.rounds_of(session, letter.id) if letter else ()
-    round_ = max(rounds, key=lambda one: one.number, default=None)
+    round_ = max(rounds, key=lambda view: view.number, default=None)
     return Situation(
         campaign=campaign,
         letter=letter,
@@ -186,15 +192,15 @@ def situation(session: Session, act: Actor, campaign_id: str) -> Situation:
 
 
 def board(session: Session, act: Actor, campaign_id: str) -> Board:
-    """Everything about a campaign that staff look at on one page."""
-    found = situation(session, act, campaign_id)
-    round_, latest = found.round, found.letter.latest if found.letter else None
+    """Return the data of the campaign board."""
+    status = situation(session, act, campaign_id)
+    round_, latest = status.round, status.letter.latest if status.letter else None
     vote = (round_.id, tally.turned(session, round_.id, round_.counted_at(act.at))) if round_ else None
     lines, sums = _lines(
         session, campaign_id, latest.id if latest else None, vote, looked_up_in(act.language)
     )
     approvals = tally.course(session, round_.id, act.at) if round_ else ()
-    return Board(**vars(found), lines=lines, sums=sums, approvals=approvals)
+    return Board(**vars(status), lines=lines, sums=sums, approvals=approvals)
 
 
 @db.cached_query
@@ -205,71 +211,81 @@ def _lines(
     vote: tuple[str, datetime] | None,
     order: OrderRule,
 ) -> tuple[tuple[MemberLine, ...], Sums]:
-    """*vote* is the id of the round, and the time for which it is counted."""
-    everyone = campaigns.participants(session, campaign_id)
-    registry = members.members(session, [one.member_id for one in everyone])
+    """Build the board's rows and totals. *vote* is the round's id and the time at which to count it."""
+    participants = campaigns.participants(session, campaign_id)
+    registry = members.members(session, [participant.member_id for participant in participants])
     submissions = works.submissions(session, campaign_id)
     readers = drafting.readers(session, revision_id) if revision_id else {}
-    stand = signoffs.current_signoffs(session, *vote) if vote else {}
+    current = signoffs.current_signoffs(session, *vote) if vote else {}
     waiting = signoffs.waiting(session, *vote) if vote else {}
     on_roll = {line.member_id for line in signoffs.roll(session, vote[0])} if vote else set()
     lines = []
-    for one in everyone:
-        submission, read_at, voice = (
-            submissions.get(one.member_id),
-            readers.get(one.member_id),
-            stand.get(one.member_id) or waiting.get(one.member_id),
+    for participant in participants:
+        submission, read_at, signoff = (
+            submissions.get(participant.member_id),
+            readers.get(participant.member_id),
+            current.get(participant.member_id) or waiting.get(participant.member_id),
         )
-        waits = one.member_id in waiting
-        progress = MemberProgress.waiting if waits else _progress(one, submission is not None, read_at, voice)
-        last, did = _last_act(one, submission, read_at, voice)
+        waits = participant.member_id in waiting
+        progress = (
+            MemberProgress.waiting
+            if waits
+            else _progress(participant, submission is not None, read_at, signoff)
+        )
+        last, did = _last_act(participant, submission, read_at, signoff)
         lines.append(
             MemberLine(
-                member_id=one.member_id,
-                names=registry[one.member_id].names,
-                reading=registry[one.member_id].reading,
-                category=registry[one.member_id].category,
-                kind=registry[one.member_id].kind,
+                member_id=participant.member_id,
+                names=registry[participant.member_id].names,
+                reading=registry[participant.member_id].reading,
+                category=registry[participant.member_id].category,
+                kind=registry[participant.member_id].kind,
                 progress=progress,
                 submitted=submission is not None,
                 works=submission.count if submission else 0,
                 read_at=read_at,
-                answered_at=voice.at if voice else None,
+                answered_at=signoff.at if signoff else None,
                 last=last,
                 did=did,
-                on_roll=one.member_id in on_roll,
-                takes_part=None if one.state == "invited" else one.state == "joined",
+                on_roll=participant.member_id in on_roll,
+                takes_part=None if participant.state == "invited" else participant.state == "joined",
             )
         )
     return ordered(lines, order), Sums.of(lines)
 
 
 def _last_act(
-    one: campaigns.Participant,
+    participant: campaigns.Participant,
     submission: works.SubmissionView | None,
     read_at: datetime | None,
-    voice: signoffs.SignoffView | None,
+    signoff: signoffs.SignoffView | None,
 ) -> tuple[datetime | None, MemberProgress]:
-    """When the member last did something in the campaign, and what."""
-    said = _progress(one, False, None, None)
+    """Return the time and type of the member's latest action in the campaign."""
+    participation = _progress(participant, False, None, None)
     acts = [
-        (one.answered_at, said),
+        (participant.answered_at, participation),
         (submission.submitted_at if submission else None, MemberProgress.works),
         (read_at, MemberProgress.read),
-        (voice.at if voice else None, _VOICES[voice.voice] if voice and voice.voice else said),
+        (
+            signoff.at if signoff else None,
+            _VOICES[signoff.voice] if signoff and signoff.voice else participation,
+        ),
     ]
-    known = [(at, did) for at, did in reversed(acts) if at is not None]  # of two at once, the later step
-    return max(known, key=lambda act: act[0]) if known else (None, said)
+    timed = [(at, did) for at, did in reversed(acts) if at is not None]  # On a tie, prefer the later step.
+    return max(timed, key=lambda act: act[0]) if timed else (None, participation)
 
 
 def _progress(
-    one: campaigns.Participant, submitted: bool, read_at: datetime | None, voice: signoffs.SignoffView | None
+    participant: campaigns.Participant,
+    submitted: bool,
+    read_at: datetime | None,
+    signoff: signoffs.SignoffView | None,
 ) -> MemberProgress:
-    if voice is not None and voice.voice is not None:
-        return _VOICES[voice.voice]
-    if one.state != "joined":
+    if signoff is not None and signoff.voice is not None:
+        return _VOICES[signoff.voice]
+    if participant.state != "joined":
         return {"invited": MemberProgress.invited, "declined": MemberProgress.declined_part}.get(
-            one.state, MemberProgress.left
+            participant.state, MemberProgress.left
         )
     if read_at is not None:
         return MemberProgress.read
@@ -277,22 +293,28 @@ def _progress(
 
 
 def steps(session: Session, act: Actor, campaign_id: str) -> Steps:
-    """What is asked of the acting member in a campaign; `NotFound` where it was not asked to take part."""
+    """Return the acting member's status in a campaign. Raises `NotFound` if it was not invited."""
     require_permission(act, Permission.steps_read)
     if act.member_id is None:
         raise NotFound
     campaign = campaigns.get(session, act, campaign_id)
-    own = campaigns.participation(session, campaign_id, act.member_id)
+    participant = campaigns.participation(session, campaign_id, act.member_id)
     letter = current_letter(session, act, campaign_id)
     revision = drafting.latest_revision(session, letter.id) if letter else None
     rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
-    # Who has left sees no letters any more, but still the votes it was in.
-    mine = {one.letter_id for one in rounds} if own.state == "left" else {letter.id} if letter else set()
-    current = next((one for one in rounds if one.letter_id in mine), None)
+    # A member that has left no longer sees letters, but still sees the votes that it was part of.
+    letter_ids = (
+        {round_.letter_id for round_ in rounds}
+        if participant.state == "left"
+        else {letter.id}
+        if letter
+        else set()
+    )
+    current = next((round_ for round_ in rounds if round_.letter_id in letter_ids), None)
     ballot = signoffs.ballot(session, act, round_id=current.id) if current else None
     return Steps(
         campaign=campaign,
-        own=own,
+        own=participant,
         submission=works.latest_submission(session, campaign_id, act.member_id),
         letter=letter,
         revision=revision,

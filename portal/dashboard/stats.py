@@ -1,4 +1,4 @@
-"""What the pictures of a campaign are drawn from: as many statements for five hundred members as for five."""
+"""Collect the statistics for a campaign's charts. The query count does not grow with the members."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from portal.works.stats import WorksFigures
 
 @dataclass(frozen=True)
 class CategoryLine:
-    """One category: who approves, answered otherwise, has not answered, and who does not take part."""
+    """A category's member counts: approved, answered otherwise, unanswered and not taking part."""
 
     category: str
     approved: int
@@ -45,7 +45,7 @@ class CategoryLine:
 
 @dataclass(frozen=True)
 class Vote:
-    """The round that the campaign is about now, as it stands; ``best`` if all who are left approved."""
+    """The campaign's current round and its tally. ``best`` assumes that all remaining members approve."""
 
     round: signoffs.RoundView
     verdict: Verdict
@@ -55,9 +55,10 @@ class Vote:
 
 @dataclass(frozen=True)
 class Figures:
-    """A campaign in figures. ``bases`` is how many of those taking part are in which country.
+    """The statistics of a campaign.
 
-    ``reached`` is when each stage began, for those that it has been at.
+    ``bases`` counts the participating members by country. ``reached`` holds the start time of each stage that
+    the campaign has been in.
     """
 
     campaign: CampaignView
@@ -71,30 +72,37 @@ class Figures:
 
 
 def gather(session: Session, act: Actor, campaign_id: str) -> Figures:
-    """Everything that staff look at as pictures. Raises `NotFound`."""
+    """Return the data for all of a campaign's charts, for staff. Raises `NotFound`."""
     require_permission(act, Permission.board_read)
     campaign = campaigns.get(session, act, campaign_id)
     letter = progress.current_letter(session, act, campaign_id)
     rounds = signoffs.rounds_of_campaign(session, act, campaign_id=campaign_id)
-    current = next((one for one in rounds if letter and one.letter_id == letter.id), None)
-    asked = campaigns.participants(session, campaign_id)
-    registry = {one.member_id: one for one in members.roll_members(session, [one.member_id for one in asked])}
-    bases = Counter(registry[one.member_id].country for one in asked if one.state == "joined")
+    current = next((round_ for round_ in rounds if letter and round_.letter_id == letter.id), None)
+    participants = campaigns.participants(session, campaign_id)
+    registry = {
+        member.member_id: member
+        for member in members.roll_members(session, [member.member_id for member in participants])
+    }
+    bases = Counter(
+        registry[participant.member_id].country
+        for participant in participants
+        if participant.state == "joined"
+    )
     reached = timeline.reached(session, act, campaign)
     return Figures(
         campaign=campaign,
         letter=letter,
         vote=vote(session, act, current) if current else None,
-        categories=_categories(session, act, asked, registry, current),
+        categories=_categories(session, act, participants, registry, current),
         works=stats.of_campaign(session, campaign_id),
         bases={country: n for country, n in bases.items() if country},
         reached=reached,
-        happenings=_happenings(session, act, campaign, asked, rounds),
+        happenings=_happenings(session, act, campaign, participants, rounds),
     )
 
 
 def vote(session: Session, act: Actor, round_: signoffs.RoundView) -> Vote:
-    """How the round stands and came to stand so. Access is the caller's."""
+    """Return a round's tally and its approvals over time. The caller must check access."""
     verdict, best = tally.prospects(session, round_.id, act.at)
     return Vote(round_, verdict, best, tally.course(session, round_.id, act.at))
 
@@ -102,47 +110,47 @@ def vote(session: Session, act: Actor, round_: signoffs.RoundView) -> Vote:
 def _categories(
     session: Session,
     act: Actor,
-    asked: Iterable[Participant],
+    participants: Iterable[Participant],
     registry: Mapping[str, members.RollMember],
     round_: signoffs.RoundView | None,
 ) -> tuple[CategoryLine, ...]:
-    """Everybody asked, by the category it has on the roll, else in the registry; largest category first."""
-    stand = tally.current_signoffs(session, round_.id, act.at) if round_ else {}
+    """Count the invited members by their category on the roll, else in the registry. Largest first."""
+    current = tally.current_signoffs(session, round_.id, act.at) if round_ else {}
     frozen = {line.member_id: line.category for line in signoffs.roll(session, round_.id)} if round_ else {}
     counts: dict[str, Counter[str]] = {}
-    for one in asked:
-        category = frozen.get(one.member_id) or registry[one.member_id].category
-        signoff = stand.get(one.member_id)
+    for participant in participants:
+        category = frozen.get(participant.member_id) or registry[participant.member_id].category
+        signoff = current.get(participant.member_id)
         if signoff is not None:
             part = "approved" if signoff.approves else "other"
         else:
-            asked_now = one.member_id in frozen or not frozen
-            part = "unanswered" if asked_now and one.state not in {"declined", "left"} else "out"
+            asked_now = participant.member_id in frozen or not frozen
+            part = "unanswered" if asked_now and participant.state not in {"declined", "left"} else "out"
         counts.setdefault(category, Counter())[part] += 1
     lines = [
-        CategoryLine(category, found["approved"], found["other"], found["unanswered"], found["out"])
-        for category, found in counts.items()
+        CategoryLine(category, counter["approved"], counter["other"], counter["unanswered"], counter["out"])
+        for category, counter in counts.items()
     ]
     return tuple(sorted(lines, key=lambda line: (-sum(line.parts), line.category)))
 
 
-# --- what happened ----------------------------------------------------------------------------------
+# --- Timeline ---
 
 
 def _happenings(
     session: Session,
     act: Actor,
     campaign: CampaignView,
-    asked: Iterable[Participant],
+    participants: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
 ) -> tuple[Happening, ...]:
-    found = timeline.happenings(session, act, campaign, asked, rounds)
+    events = timeline.happenings(session, act, campaign, participants, rounds)
     for issue in letters.issues_of_campaign(session, campaign.id):
-        found += _of_issue(issue)
-    today = act.at.date()  # only the answers are looked at, not which deadline has passed
-    for one in correspondence.correspondence(session, act, campaign_id=campaign.id, today=today).issues:
-        found += _of_correspondence(one)
-    return tuple(sorted(found, key=lambda one: one.at))
+        events += _of_issue(issue)
+    today = act.at.date()  # The time zone is irrelevant: only responses are used, not overdue deadlines.
+    for entry in correspondence.correspondence(session, act, campaign_id=campaign.id, today=today).issues:
+        events += _of_correspondence(entry)
+    return tuple(sorted(events, key=lambda event: event.at))
 
 
 def _of_issue(issue: letters.IssueView) -> Iterator[Happening]:
@@ -152,12 +160,12 @@ def _of_issue(issue: letters.IssueView) -> Iterator[Happening]:
         yield Happening(issue.published_at, msg("%(reference)s published", reference=issue.reference))
 
 
-def _of_correspondence(one: correspondence.IssueCorrespondence) -> Iterator[Happening]:
-    reference = one.issue.reference
-    for delivery in one.deliveries:
+def _of_correspondence(entry: correspondence.IssueCorrespondence) -> Iterator[Happening]:
+    reference = entry.issue.reference
+    for delivery in entry.deliveries:
         if delivery.dispatched_at:
             yield Happening(delivery.dispatched_at, msg("%(reference)s sent", reference=reference))
         if delivery.confirmed_at:
             yield Happening(delivery.confirmed_at, msg("%(reference)s delivered", reference=reference))
-    for response in one.responses:
+    for response in entry.responses:
         yield Happening(response.received_at, msg("%(reference)s answered", reference=reference))

@@ -1,4 +1,4 @@
-"""What waits for the association's staff in a campaign: its next step, and what lies beside it."""
+"""The staff's to-do list for a campaign: its next step and other pending tasks."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ from portal.works import service as works
 
 @dataclass(frozen=True)
 class TodoItem:
-    """Something to do: in words, where (an endpoint with its values), and the button's label.
+    """A pending task: its description, its link (endpoint and values) and its button label.
 
-    ``permission`` is what whoever does it needs; ``overdue``: its time has passed.
+    ``permission`` is required to do it. ``overdue`` means that its deadline has passed.
     """
 
     sentence: LazyMessage
@@ -40,7 +40,7 @@ class TodoItem:
 
 @dataclass(frozen=True)
 class Today:
-    """A campaign as staff look at it today. ``until`` is the next time that matters, if there is one."""
+    """A campaign's pending tasks. ``until`` is the deadline of its open vote, if there is one."""
 
     board: Situation
     next: TodoItem | None
@@ -50,28 +50,28 @@ class Today:
 
     @property
     def everything(self) -> tuple[TodoItem, ...]:
-        """What is to do, the next step first."""
+        """All tasks, starting with the next step."""
         return ((self.next,) if self.next else ()) + self.beside
 
 
 def today(session: Session, act: Actor, board: Situation) -> Today:
-    """What waits in the campaign of *board*; ``mine``: whether the acting person can do some of it."""
+    """Return the pending tasks of the campaign *board*. ``mine`` is True if the actor can do any of them."""
     step = next_step(board)
-    beside = tuple(_beside(session, act, board))
-    everything = ((step,) if step else ()) + beside
+    others = tuple(_beside(session, act, board))
+    everything = ((step,) if step else ()) + others
     open_ = board.round is not None and board.round.state == "open"
     return Today(
         board=board,
         next=step,
-        beside=beside,
+        beside=others,
         until=board.round.deadline if board.round is not None and open_ else None,
-        mine=any(act.may(one.permission) for one in everything),
+        mine=any(act.may(item.permission) for item in everything),
     )
 
 
 def elsewhere(session: Session, act: Actor) -> tuple[TodoItem, ...]:
-    """What waits for the acting person outside campaigns: authority to verify."""
-    found = []
+    """Return the actor's pending tasks outside campaigns: claims of authority to verify."""
+    items = []
     if waiting := members.count_waiting(session, act):
         sentence = msg_plural(
             "%(n)s claim of authority waits to be verified.",
@@ -79,25 +79,25 @@ def elsewhere(session: Session, act: Actor) -> tuple[TodoItem, ...]:
             waiting,
         )
         label = msg("Check the claims")
-        found.append(TodoItem(sentence, "members.authorities", {}, label, Permission.authority_verify))
-    return tuple(found)
+        items.append(TodoItem(sentence, "members.authorities", {}, label, Permission.authority_verify))
+    return tuple(items)
 
 
 def pressing_first(lines: Iterable[Today]) -> list[Today]:
-    """First what is overdue, then what the person can do, then what has a time, the nearest first."""
+    """Sort campaigns: overdue tasks first, then tasks that the actor can do, then the nearest deadline."""
     far = datetime.max.replace(tzinfo=UTC)
     return sorted(
         lines,
-        key=lambda one: (
-            not any(waiting.overdue for waiting in one.everything),
-            not one.mine,
-            one.until or far,
+        key=lambda todos: (
+            not any(item.overdue for item in todos.everything),
+            not todos.mine,
+            todos.until or far,
         ),
     )
 
 
 def next_step(board: Situation) -> TodoItem | None:
-    """The one step that brings the campaign on; None where the association can only wait."""
+    """Return the step that advances the campaign, or None if the association can only wait."""
     if not board.asked:
         return _to(
             board,
@@ -131,7 +131,7 @@ def _drafting_step(board: Situation) -> TodoItem | None:
 
 
 def _letter_step(board: Situation) -> TodoItem | None:
-    """The step of a letter that has a revision: open, close, countersign, issue."""
+    """Return the next step for a letter with a revision: open or close the vote, countersign or issue."""
     letter, round_ = board.letter, board.round
     assert letter is not None
     if board.issue is not None:
@@ -180,9 +180,9 @@ def _to(
 
 
 def _beside(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem]:
-    """Works lists, titles in two lists, words for counsel, reservations, letters to send, answers due."""
-    here = board.campaign.id
-    if waiting := works.count_unreviewed(session, here):
+    """Yield the other tasks: works lists, claims, comments, legal review, reservations, correspondence."""
+    campaign_id = board.campaign.id
+    if waiting := works.count_unreviewed(session, campaign_id):
         yield _to(
             board,
             msg_plural(
@@ -206,18 +206,18 @@ def _beside(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem
         )
     if board.letter is not None and board.letter.latest is not None and board.issue is None:
         yield from _said(session, act, board.letter.id)
-    if act.may(Permission.comment_moderate) and (held := holds.count_waiting(session, here)):
+    if act.may(Permission.comment_moderate) and (held_count := holds.count_waiting(session, campaign_id)):
         yield _to(
             board,
-            msg_plural("%(n)s text waits for counsel.", "%(n)s texts wait for counsel.", held),
+            msg_plural("%(n)s text waits for counsel.", "%(n)s texts wait for counsel.", held_count),
             "drafting.wording",
             msg("Words waiting for counsel"),
             Permission.wording_clear,
         )
     if board.round is not None and board.issue is None:
-        stand = signoffs.current_signoffs(session, board.round.id, act.at).values()
+        current = signoffs.current_signoffs(session, board.round.id, act.at).values()
         if unanswered := sum(
-            one.reservation is not None and one.reservation.state == "open" for one in stand
+            signoff.reservation is not None and signoff.reservation.state == "open" for signoff in current
         ):
             yield TodoItem(
                 msg_plural(
@@ -235,7 +235,7 @@ def _beside(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem
 
 
 def _said(session: Session, act: Actor, letter_id: str) -> Iterable[TodoItem]:
-    """What members said about the draft and nobody has dealt with."""
+    """Yield a task for the unresolved comments and proposals on the draft."""
     if act.may(Permission.comment_moderate) and (open_ := policy.to_do(session, act, letter_id=letter_id)):
         yield TodoItem(
             msg_plural(
@@ -251,9 +251,9 @@ def _said(session: Session, act: Actor, letter_id: str) -> Iterable[TodoItem]:
 
 
 def _recorded(session: Session, act: Actor, round_: signoffs.RoundView) -> Iterable[TodoItem]:
-    """What a colleague wrote down of a company's answer counts once somebody else has confirmed it."""
-    heard = offline.of_round(session, act, round_id=round_.id)
-    waiting = sum(one.state == "waiting" and one.person_id != act.person_id for one in heard)
+    """Yield a task for offline answers that a colleague recorded and a second person must confirm."""
+    answers = offline.of_round(session, act, round_id=round_.id)
+    waiting = sum(answer.state == "waiting" and answer.person_id != act.person_id for answer in answers)
     if waiting and round_.takes_acts(act.at):
         yield TodoItem(
             msg_plural(
@@ -269,9 +269,9 @@ def _recorded(session: Session, act: Actor, round_: signoffs.RoundView) -> Itera
 
 
 def _after_the_letter(session: Session, act: Actor, board: Situation) -> Iterable[TodoItem]:
-    found = correspondence.correspondence(session, act, campaign_id=board.campaign.id, today=act.at.date())
-    where, label = "correspondence.index", msg("To the correspondence")
-    raised = sum(one.state == "open" for one in found.inquiries)
+    overview = correspondence.correspondence(session, act, campaign_id=board.campaign.id, today=act.at.date())
+    endpoint, label = "correspondence.index", msg("To the correspondence")
+    raised = sum(inquiry.state == "open" for inquiry in overview.inquiries)
     if raised:
         yield _to(
             board,
@@ -280,30 +280,30 @@ def _after_the_letter(session: Session, act: Actor, board: Situation) -> Iterabl
                 "%(n)s inquiries of members are to be forwarded.",
                 raised,
             ),
-            where,
+            endpoint,
             label,
             Permission.inquiry_handle,
         )
-    for one in found.issues:
-        if one.issue.state in {"withdrawn", "superseded"}:
+    for entry in overview.issues:
+        if entry.issue.state in {"withdrawn", "superseded"}:
             continue
-        reference = one.issue.reference
-        if one.issue.state in {"sealed", "published"} and not one.deliveries:
+        reference = entry.issue.reference
+        if entry.issue.state in {"sealed", "published"} and not entry.deliveries:
             sentence = msg("%(reference)s is sealed and not delivered yet.", reference=reference)
-            yield _to(board, sentence, where, label, Permission.delivery_record)
-        yield from _left(session, one.issue)
-        if overdue := sum(standing.overdue for standing in one.demands):
+            yield _to(board, sentence, endpoint, label, Permission.delivery_record)
+        yield from _left(session, entry.issue)
+        if overdue := sum(standing.overdue for standing in entry.demands):
             sentence = msg_plural(
                 "%(n)s demand of %(reference)s is past its deadline.",
                 "%(n)s demands of %(reference)s are past their deadlines.",
                 overdue,
                 reference=reference,
             )
-            yield replace(_to(board, sentence, where, label, Permission.response_record), overdue=True)
+            yield replace(_to(board, sentence, endpoint, label, Permission.response_record), overdue=True)
 
 
 def _left(session: Session, issue: IssueView) -> Iterable[TodoItem]:
-    """Members that withdrew from the issued letter, until a supplement says so."""
+    """Yield a task for members that withdrew from the issued letter, until a supplement records it."""
     if gone := supplements.unentered(session, issue):
         yield TodoItem(
             msg_plural(

@@ -1,8 +1,8 @@
-"""What somebody can see of the things that an address names, over all rooms.
+"""Decide whether an actor may see the objects that a URL refers to, to choose between 403 and 404.
 
-Whoever lacks the role for an act is told so (403) of a thing that they can see. Of any other, another
-company's above all, they are told what they would be told of one that does not exist (404): else the
-difference would say that it exists (DESIGN §3.6).
+A user who lacks the role for an action gets 403 if they can see the object. Otherwise, above all for another
+company's objects, they get the same 404 as for a missing object, so that the status does not reveal its
+existence (invariant 6).
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ Parts = Mapping[str, Any]
 
 def _own_reservation(session: Session, act: Actor, parts: Parts) -> None:
     ballot = signoffs.ballot(session, act, round_id=parts["round_id"])
-    found = [one.reservation.id for one in ballot.acts if one.reservation is not None]
-    if parts["reservation_id"] not in found:
+    own_ids = [signoff.reservation.id for signoff in ballot.acts if signoff.reservation is not None]
+    if parts["reservation_id"] not in own_ids:
         raise NotFound
 
 
@@ -52,11 +52,11 @@ _LOOKS: Final[Mapping[str, Callable[[Session, Actor, Parts], object]]] = {
     "response_id": lambda s, act, at: correspondence.response(s, act, response_id=at["response_id"]),
     "inquiry_id": lambda s, act, at: correspondence.inquiry(s, act, inquiry_id=at["inquiry_id"]),
 }
-"""How each part of an address is looked at, by the rights of whoever asks; others are seen by nobody."""
+"""The permission-checked lookup for each URL argument. An id that is not listed is visible to nobody."""
 
 
 def sees(session: Session, act: Actor, *, parts: Parts) -> bool:
-    """Whether the act could look at everything that the *parts* of an address name."""
+    """Return True if the actor may view every object that the URL arguments *parts* refer to."""
     named = [name for name in parts if name.endswith("_id")]
     try:
         for name in named:

@@ -1,4 +1,4 @@
-"""The desk's pages belong to this; they are in several files."""
+"""The blueprint shared by the dashboard's view modules."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Homes, steps, board, search, exports, calendar."""
+"""The home pages, a member's checklist, campaign statistics, exports and the calendar download."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ from portal.works.formats.spreadsheet import csv_file
 
 @public(bp, "/")
 def home() -> ResponseReturnValue:
-    """The first page: a stranger's, a member's or the staff's."""
+    """Show the home page for an anonymous user, a member or staff."""
     act = current_actor()
     if not current_user.is_authenticated:
         published = db.read(lambda s, _a: letters.public_letters(s), act)
@@ -45,10 +45,10 @@ def home() -> ResponseReturnValue:
         return redirect(url_for("members.seats"), 303)
     if signed_in().lacks_factor:
         return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
-    found = db.read(campaigns.list_for, act)
+    visible_campaigns = db.read(campaigns.list_for, act)
     invitations = db.read(members.invitation_tasks, act)
     if act.is_staff:
-        lines = [db.read(_today, act, one.id) for one in found]
+        lines = [db.read(_today, act, view.id) for view in visible_campaigns]
         return render_template(
             "desk/staff.html",
             lines=days.pressing_first(lines),
@@ -56,10 +56,12 @@ def home() -> ResponseReturnValue:
             elsewhere=db.read(days.elsewhere, act),
             invitations=invitations,
         )
-    if len(found) == 1 and not invitations:
-        return redirect(url_for("desk.campaign", campaign_id=found[0].id), 303)
-    mine = [db.read(progress.steps, act, one.id) for one in found]
-    return render_template("desk/member.html", steps=mine, tasks=_tasks, now=act.at, invitations=invitations)
+    if len(visible_campaigns) == 1 and not invitations:
+        return redirect(url_for("desk.campaign", campaign_id=visible_campaigns[0].id), 303)
+    checklists = [db.read(progress.steps, act, view.id) for view in visible_campaigns]
+    return render_template(
+        "desk/member.html", steps=checklists, tasks=_tasks, now=act.at, invitations=invitations
+    )
 
 
 def _today(session: Session, act: Actor, campaign_id: str) -> Today:
@@ -68,10 +70,10 @@ def _today(session: Session, act: Actor, campaign_id: str) -> Today:
 
 @route(bp, "/campaigns/<campaign_id>/steps", Permission.steps_read)
 def campaign(campaign_id: str) -> ResponseReturnValue:
-    """A member's numbered steps in one campaign."""
+    """Show a member's checklist for one campaign."""
     act = current_actor()
     steps = db.read(progress.steps, act, campaign_id)
-    asked = steps.own.state == "invited" and campaigns.may_answer(act)
+    can_answer = steps.own.state == "invited" and campaigns.may_answer(act)
     tally = steps.ballot.tally if steps.ballot else None
     return render_template(
         "desk/campaign.html",
@@ -79,15 +81,15 @@ def campaign(campaign_id: str) -> ResponseReturnValue:
         tasks=_tasks(steps),
         now=datetime.now(UTC),
         standing=charts.standing(tally) if tally else None,
-        answer_form=AnswerForm() if asked else None,
+        answer_form=AnswerForm() if can_answer else None,
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/tables", Permission.board_read, methods=("POST",))
 def make_tables(campaign_id: str) -> ResponseReturnValue:
-    """Have all tables of the campaign written."""
-    errand_id = db.run(exports.ask, current_actor(), campaign_id=campaign_id)
-    return redirect(url_for("errands.show", errand_id=errand_id), 303)
+    """Start the export of all of the campaign's tables."""
+    task_id = db.run(exports.ask, current_actor(), campaign_id=campaign_id)
+    return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
 def _csv(rows: Iterable[Sequence[str | int]], name: str) -> Response:
@@ -97,37 +99,39 @@ def _csv(rows: Iterable[Sequence[str | int]], name: str) -> Response:
 
 @route(bp, "/campaigns/<campaign_id>/figures", Permission.board_read)
 def figures(campaign_id: str) -> ResponseReturnValue:
-    """The campaign in pictures, each with its figures as a table and as a file."""
+    """Show the campaign's charts, each with its data table and a CSV link."""
     act = current_actor()
-    found = db.read(gathered.gather, act, campaign_id)
-    return render_template("desk/figures.html", figures=found, shown=charts.every(found, act.at))
+    campaign_stats = db.read(gathered.gather, act, campaign_id)
+    return render_template(
+        "desk/figures.html", figures=campaign_stats, shown=charts.every(campaign_stats, act.at)
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/figures/<name>.csv", Permission.board_read)
 def export_figures(campaign_id: str, name: str) -> ResponseReturnValue:
-    """The figures behind one picture as CSV."""
+    """Export one chart's data as CSV."""
     act = current_actor()
-    shown = charts.every(db.read(gathered.gather, act, campaign_id), act.at).get(name)
-    if shown is None:
+    chart = charts.every(db.read(gathered.gather, act, campaign_id), act.at).get(name)
+    if chart is None:
         raise NotFound
-    return _csv(shown.table.plain(), name)
+    return _csv(chart.table.plain(), name)
 
 
 @route(bp, "/calendar.ics", Permission.desk_open)
 def calendar() -> ResponseReturnValue:
-    """The deadlines as they are now, for a calendar program (RFC 5545)."""
+    """Download the current deadlines as an iCalendar file (RFC 5545)."""
     return Response(db.read(ical.deadlines, current_actor()), mimetype="text/calendar")
 
 
-# --- what is to be done ---------------------------------------------------------------------------
+# --- Member checklist ---
 
 
 def _tasks(steps: Steps) -> list[dict[str, Any]]:
-    """The numbered list of a member's home: confirm the company, give the works, read, sign off."""
-    here = steps.campaign.id
+    """Return a member's checklist: take part, submit works, read the draft, sign off, download the letter."""
+    campaign_id = steps.campaign.id
     joined = steps.own.state == "joined"
     submitted = steps.submission is not None and steps.submission.state != "returned"
-    # The page of the decision shows the whole text: who has answered on the latest revision has read it.
+    # The sign-off page shows the whole text, so answering on the latest revision implies reading it.
     answered = steps.ballot and steps.ballot.answered and steps.ballot.round.revision_id
     read = bool(steps.read_at or (steps.revision and answered == steps.revision.id))
     items: list[dict[str, Any]] = [
@@ -136,7 +140,7 @@ def _tasks(steps: Steps) -> list[dict[str, Any]]:
             "title": msg("Give your works"),
             "text": _works_text(steps),
             "state": "done" if submitted else ("now" if joined else "later"),
-            "href": url_for("works.show", campaign_id=here) if joined else None,
+            "href": url_for("works.show", campaign_id=campaign_id) if joined else None,
             "action": msg("Open the works list") if joined else None,
         },
         {
@@ -152,15 +156,15 @@ def _tasks(steps: Steps) -> list[dict[str, Any]]:
 
 
 def _part_task(steps: Steps) -> dict[str, Any]:
-    """Whether the company takes part. A company that said no may think again; one that left may not."""
+    """Return the participation item. A member that declined may still join; one that left may not."""
     state = steps.own.state.value
-    words: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
+    labels: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
         "invited": (msg("This commits your company to nothing yet."), msg("Answer")),
         "joined": (msg("Your company takes part."), None),
         "declined": (msg("Your company does not take part. It can still join."), msg("See or change")),
         "left": (msg("Your company has left this campaign."), None),
     }
-    text, action = words[state]
+    text, action = labels[state]
     return {
         "title": msg("Say whether your company takes part"),
         "text": text,
@@ -185,13 +189,13 @@ def _works_text(steps: Steps) -> LazyMessage:
 
 
 def _read_link(steps: Steps) -> dict[str, Any]:
-    """To the latest revision; for a company that signed an earlier one, to what changed since then."""
+    """Return a link to the latest revision, or to the changes since the one that the member signed."""
     if steps.revision is None or steps.own.state != "joined":
         return {"href": None, "action": msg("Read")}
-    here = steps.revision.id
-    if steps.signed is None or steps.signed == here:
-        return {"href": url_for("drafting.revision", revision_id=here), "action": msg("Read")}
-    href = url_for("drafting.changes", revision_id=here, since=steps.signed)
+    revision_id = steps.revision.id
+    if steps.signed is None or steps.signed == revision_id:
+        return {"href": url_for("drafting.revision", revision_id=revision_id), "action": msg("Read")}
+    href = url_for("drafting.changes", revision_id=revision_id, since=steps.signed)
     return {"href": href, "action": msg("Read what has changed since you signed")}
 
 

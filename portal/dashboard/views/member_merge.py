@@ -1,4 +1,4 @@
-"""The page on which two entries of one member are merged."""
+"""The page for merging duplicate member entries."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from portal.web.responses import flash_and_redirect
 
 
 class MergeForm(StepUpForm):
-    """Which entry goes, and the digest of what was shown about it."""
+    """The duplicate entry to merge, and the digest of the reviewed preview."""
 
     permission = Permission.member_merge
     twin = HiddenField()
@@ -31,14 +31,16 @@ class MergeForm(StepUpForm):
 
 @route(bp, "/members/<member_id>/merge", Permission.member_merge, methods=["GET", "POST"])
 def merge(member_id: str) -> ResponseReturnValue:
-    """Choose the other entry, look at what merging would do, confirm."""
+    """Choose a duplicate entry, preview the merge and confirm it."""
     act = current_actor()
     view = db.read(members.get_member, act, member_id=member_id)
     twin_id = request.form.get("twin", "") or request.args.get("twin", "")
     if not twin_id:
-        text, found = looked_for(frozenset({member_id}))
+        text, matches = looked_for(frozenset({member_id}))
         alike = db.read(members.same_name, act, names=list(view.names.values()), besides=member_id)
-        return render_template("desk/merge.html", member=view, plan=None, alike=alike, text=text, found=found)
+        return render_template(
+            "desk/merge.html", member=view, plan=None, alike=alike, text=text, found=matches
+        )
     plan = db.read(member_merge.plan, act, kept_id=member_id, twin_id=twin_id)
     form = MergeForm()
     form.binds(member_id, twin_id, form.shown.data or plan.digest)

@@ -1,4 +1,4 @@
-"""Pages of the search over all rooms."""
+"""The global search page and its suggestions."""
 
 from __future__ import annotations
 
@@ -39,39 +39,41 @@ ISSUE_WORDS: dict[str, tuple[LazyMessage, str]] = {
 
 @route(bp, "/search", Permission.search_use)
 def search() -> ResponseReturnValue:
-    """What the acting person may see of whatever has the text in it; all kinds, or a page of one."""
+    """Show the search results that the actor may see: a few of every kind, or a page of one kind."""
     act, text = current_actor(), request.args.get("q", "").strip()
-    kind = next((one for one in dashboard_search.Kind if one == request.args.get("kind")), None)
-    why = dashboard_search.trouble(text) if text else None
+    kind = next(
+        (candidate for candidate in dashboard_search.Kind if candidate == request.args.get("kind")), None
+    )
+    error = dashboard_search.trouble(text) if text else None
     page = whole_number("page", 1, most=1_000)
     results = None
-    if text and why is None:
+    if text and error is None:
         results = db.read(dashboard_search.search, act, text=text, kind=kind, page=page)
-    found = next((one.found for one in results.groups), 0) if results else 0
-    _page, pages, _first = tables.cut(found, page, dashboard_search.PAGE)
+    total = next((group.found for group in results.groups), 0) if results else 0
+    _page, pages, _first = tables.cut(total, page, dashboard_search.PAGE)
     return render_template(
         "desk/search.html",
         text=text[: dashboard_search.LONGEST],
-        why=why,
+        why=error,
         results=results,
         kind=kind,
         page=min(page, pages),
         pages=pages,
         **_words(),
-    ), 422 if why else 200
+    ), 422 if error else 200
 
 
 @route(bp, "/search/suggest", Permission.search_use)
 def suggest() -> ResponseReturnValue:
-    """A few hits as a plain list: alone for a script that asks for a part of a page, else as a page."""
+    """Show a few results as a plain list: a fragment for htmx, otherwise a full page."""
     act, text = current_actor(), request.args.get("q", "").strip()
     hits: list[tuple[dashboard_search.Group, object]] = []
     words: Words = ()
     if text and dashboard_search.trouble(text) is None:
         results = db.read(dashboard_search.search, act, text=text, few=FEW_SUGGESTIONS)
         hits, words = list(dashboard_search.flat(results, FEW_SUGGESTIONS)), results.words
-    part = request.headers.get("HX-Request") == "true"
-    template = "desk/suggestions.html" if part else "desk/suggest.html"
+    is_fragment = request.headers.get("HX-Request") == "true"
+    template = "desk/suggestions.html" if is_fragment else "desk/suggest.html"
     response = make_response(render_template(template, text=text, hits=hits, words=words, **_words()))
     response.headers["Vary"] = "HX-Request, Cookie"
     return response
