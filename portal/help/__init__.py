@@ -1,1 +1,1 @@
-"""Help pages, glossary, printable guides."""
+"""Help pages, the glossary and printable guides."""

@@ -1,4 +1,4 @@
-"""The words of the portal, explained: a file for each language, the same words in each. Pure."""
+"""The glossary of the portal's terms. Each language has one file with the same entries."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _ROWS: Final = (
 
 @dataclass(frozen=True)
 class Word:
-    """A word as it stands on pages; *reading* is how it is sorted; *text* explains it."""
+    """A term as it appears on pages. ``reading`` is its sort key and ``text`` its definition."""
 
     id: str
     word: str
@@ -29,7 +29,7 @@ class Word:
 
     @property
     def heading(self) -> str:
-        """Under which letter, or row of the 五十音, the word stands."""
+        """The index heading: the term's initial letter, or its row of the kana table (五十音)."""
         first = fold_kana(self.reading)[:1]
         row = next((row for row in _ROWS if first in row), "")
         return f"{row[0]}行" if row else fold_latin(self.reading)[:1].upper()
@@ -37,31 +37,36 @@ class Word:
 
 @lru_cache(maxsize=8)
 def words(language: str, folder: Path = TEXTS) -> tuple[Word, ...]:
-    """All words in the order of *language*: alphabetical, or 五十音順 by reading; English if it has no file.
+    """Return all entries, sorted alphabetically or by reading (五十音順). Falls back to English.
 
-    Raises KeyError for an entry without word or text.
+    Raises KeyError for an entry without ``word`` or ``text``.
     """
     path = folder / f"words.{language}.toml"
     entries = tomllib.loads((path if path.exists() else folder / "words.en.toml").read_text("utf-8"))
-    found = [
-        Word(id_, one["word"], one.get("reading", one["word"]), " ".join(one["text"].split("\n")).strip())
-        for id_, one in entries.items()
+    terms = [
+        Word(
+            id_,
+            entry["word"],
+            entry.get("reading", entry["word"]),
+            " ".join(entry["text"].split("\n")).strip(),
+        )
+        for id_, entry in entries.items()
     ]
-    return tuple(sorted(found, key=_order))
+    return tuple(sorted(terms, key=_order))
 
 
 def word(id_: str, language: str) -> Word:
-    """One word. Raises KeyError where there is none of that id."""
-    return {one.id: one for one in words(language)}[id_]
+    """Return the entry *id_*. Raises KeyError if there is none."""
+    return {entry.id: entry for entry in words(language)}[id_]
 
 
 def grouped(found: Sequence[Word]) -> list[tuple[str, list[Word]]]:
-    """Words under their headings, in their order."""
+    """Group entries by their index heading, preserving their order."""
     groups: dict[str, list[Word]] = {}
-    for one in found:
-        groups.setdefault(one.heading, []).append(one)
+    for entry in found:
+        groups.setdefault(entry.heading, []).append(entry)
     return list(groups.items())
 
 
-def _order(one: Word) -> tuple[str, str, str]:
-    return fold_kana(one.reading).casefold(), one.reading, one.id
+def _order(entry: Word) -> tuple[str, str, str]:
+    return fold_kana(entry.reading).casefold(), entry.reading, entry.id

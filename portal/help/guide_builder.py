@@ -1,7 +1,7 @@
-"""``make guides``: the printable guides in static/guides, from their texts and the pictures in docs/pictures.
+"""Build the PDF guides in static/guides from their texts and docs/pictures (``make guides``).
 
-A guide's PDF carries a digest of all that is drawn in it as its identifier, so that a test can tell whether
-the committed file is still what texts and pictures make.
+Each PDF's identifier is a digest of its content, so that a test can detect when a committed file is out of
+date.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ FOLDER: Final = STATIC_DIR / "guides"
 PICTURES: Final = ROOT / "docs" / "pictures"
 GUIDES: Final = ("member", "staff")
 DAY: Final = date(2026, 11, 26)
-"""The day as of which the texts are right: printed on them, and their PDFs' date."""
+"""The date as of which the texts are accurate. It is printed in the guides and used as the PDF date."""
 
 _IN_FIGURES: Final = re.compile(r"(?P<name>[a-z-]+)(?P<phone>@phone)?(?:#(?P<top>\d+)-(?P<bottom>\d+))?")
 _PHONE: Final = WIDTH * 0.4
 
 
-class NoPicture(Exception):  # noqa: N818 - reads as what happened
-    """A picture that a guide shows is missing or cannot be printed; says which, and what to do."""
+class NoPicture(Exception):  # noqa: N818 - named for the condition that it reports
+    """A guide's screenshot is missing or unusable. The message names it and says how to fix it."""
 
 
 def candidates(name: str, screen: str, language: str) -> list[str]:
-    """The files that show this page, the best first: in the reader's language, else in another one."""
+    """Return the possible file names of a screenshot, best first: those in *language* before the others."""
     return [
         f"{name}.{language}.{screen}.light.png",
         f"{name}.{language}.{screen}.png",
@@ -48,57 +48,57 @@ def candidates(name: str, screen: str, language: str) -> list[str]:
 
 
 _ABOUT: Final = 90
-"""So many pixel lines from the one that is named a picture may end."""
+"""How far a crop may be moved from the requested row, in pixels."""
 
 
 def picture(reference: str, language: str, folder: Path = PICTURES) -> Shown:
-    """The picture that a text names: ``name``, ``name@phone``, ``name#0-900`` (from and to which pixel line).
+    """Load the screenshot *reference*: ``name``, ``name@phone`` or ``name#0-900`` (a range of pixel rows).
 
-    It ends between two things on the page, near the line that is named, and cuts through none.
-    Raises `NoPicture`.
+    The crop ends at a blank row near the requested one, so that it does not cut through content. Raises
+    `ScreenshotError`.
     """
-    found = _IN_FIGURES.fullmatch(reference)
-    if found is None:
+    match = _IN_FIGURES.fullmatch(reference)
+    if match is None:
         raise NoPicture(f"“{reference}” does not name a picture; write name, name@phone or name#0-900.")
-    screen = "phone" if found["phone"] else "desk"
-    wanted = candidates(found["name"], screen, language)
-    path = next((folder / one for one in wanted if (folder / one).exists()), None)
+    screen = "phone" if match["phone"] else "desk"
+    file_names = candidates(match["name"], screen, language)
+    path = next((folder / file for file in file_names if (folder / file).exists()), None)
     if path is None:
         raise NoPicture(
-            f"A guide shows the picture {wanted[0]}, and {folder.name}/ has neither it nor one like it. "
+            f"A guide shows the picture {file_names[0]}, and {folder.name}/ has neither it nor one like it. "
             "Run: make pictures"
         )
     try:
-        read = read_png(path.read_bytes())
+        image = read_png(path.read_bytes())
     except Unusable as error:
         raise NoPicture(f"{path.name} cannot be printed: {error}. Run: make pictures") from error
-    top, bottom = (int(found["top"]), int(found["bottom"])) if found["top"] else (0, read.height)
-    # What stands on the page may have grown or shrunk by a line since the text was written.
-    near = [line for line in read.blank_lines() if abs(line - bottom) <= _ABOUT] if found["top"] else []
+    top, bottom = (int(match["top"]), int(match["bottom"])) if match["top"] else (0, image.height)
+    # The page may have grown or shrunk by a line since the guide was written.
+    near = [line for line in image.blank_lines() if abs(line - bottom) <= _ABOUT] if match["top"] else []
     bottom = min(near, key=lambda line: abs(line - bottom), default=bottom)
-    part = (min(top / read.height, 0.9), min(bottom / read.height, 1.0))
-    return Shown(read, part, _PHONE if found["phone"] else WIDTH)
+    part = (min(top / image.height, 0.9), min(bottom / image.height, 1.0))
+    return Shown(image, part, _PHONE if match["phone"] else WIDTH)
 
 
 def make(guide: str, language: str, pictures: Callable[[str], Shown] | None = None) -> bytes:
-    """The PDF of one guide. Raises `NoPicture`, `portal.help.markdown.BadText`, ValueError."""
+    """Build one guide's PDF. Raises `ScreenshotError`, `markdown.MarkdownError` or ValueError."""
     text = markdown.load(f"guide-{guide}", language)
     return leaflet(text, language, DAY, pictures or partial(picture, language=language))
 
 
 def identifier(pdf: bytes) -> str:
-    """The digest that a PDF of the paper room carries of all that is drawn in it; empty if it has none."""
-    found = re.search(rb"/ID\s*\[<([0-9a-f]{32})>", pdf)
-    return found[1].decode() if found else ""
+    """Return the content digest in the ``/ID`` of a PDF from `portal.lib.pdf`, or an empty string."""
+    match = re.search(rb"/ID\s*\[<([0-9a-f]{32})>", pdf)
+    return match[1].decode() if match else ""
 
 
 def file_name(guide: str, language: str) -> str:
-    """Such as ``member.ja.pdf``."""
+    """Return a guide's file name, such as ``member.ja.pdf``."""
     return f"{guide}.{language}.pdf"
 
 
 def main() -> int:
-    """Write all guides; the exit status."""
+    """Write all guides and return the exit status."""
     FOLDER.mkdir(parents=True, exist_ok=True)
     for guide in GUIDES:
         for language in markdown.languages(f"guide-{guide}"):

@@ -1,7 +1,7 @@
-"""A guide on paper: title, contents, numbered sections with figures, from one text file. Pure.
+"""Render a help text as a PDF guide with a title, table of contents, numbered sections and figures.
 
-Set in the letter's faces and measures, tagged for reading aloud, and a function of text and pictures alone:
-same input, same bytes.
+The guide uses the letter's fonts and page layout and is tagged for screen readers. The output is
+deterministic: the same text and images give the same bytes.
 """
 
 from __future__ import annotations
@@ -30,9 +30,9 @@ PAPER: Final[Colour] = (0.955, 0.965, 0.98)
 PRODUCT: Final = "Rensho"
 _INDENT: Final = 20.0
 _LEADS: Final = 200
-"""Characters of a paragraph up to which it only leads to the list or table below it."""
+"""A paragraph shorter than this, in characters, stays on the page of the list or table after it."""
 _HIGHEST: Final = 300.0
-"""Points that a picture may take of a page's 683."""
+"""The maximum height of an image, in points. A page has 683."""
 
 WORDS: Final[Mapping[str, Mapping[str, str]]] = {
     "contents": {"en": "Contents", "ja": "目次"},
@@ -48,24 +48,25 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
 
 @dataclass(frozen=True)
 class Shown:
-    """A picture, and which part of its height is shown, as fractions from its upper edge."""
+    """An image and its vertical crop, as fractions of its height from the top."""
 
     picture: Picture
     part: tuple[float, float] = (0.0, 1.0)
     width: float = WIDTH
-    """At most so many points wide."""
+    """The maximum width, in points."""
 
 
 def said(key: str, language: str, **values: object) -> str:
-    """One of the leaflet's own words."""
+    """Return one of the guide's own labels in *language*, falling back to English."""
     texts = WORDS[key]
     return texts.get(language, texts["en"]).format(**values)
 
 
 def leaflet(text: Text, language: str, day: date, picture: Callable[[str], Shown]) -> bytes:
-    """The guide as a tagged PDF. *picture* gives the picture of a name (what its errors are, passes through).
+    """Render the guide as a tagged PDF.
 
-    Raises ValueError for text that cannot be printed.
+    *picture* loads an image by name; its exceptions propagate. Raises ValueError for text that cannot be
+    printed.
     """
     about = About(
         title=f"{PRODUCT}: {text.title}",
@@ -80,16 +81,16 @@ def leaflet(text: Text, language: str, day: date, picture: Callable[[str], Shown
     pages = settled(list(_all(text, setting, day, first_pages)))
     starts = {id(start): section.id for section, start in setting.starts}
     for number, placed in enumerate(pages, 1):
-        for one in placed:
-            if one.start == 0 and id(one.block) in starts:
-                first_pages[starts[id(one.block)]] = number
+        for placement in placed:
+            if placement.start == 0 and id(placement.block) in starts:
+                first_pages[starts[id(placement.block)]] = number
     draw(sheet, pages, FRAME, _Furniture(text.title, language))
     return sheet.finish()
 
 
 @dataclass(frozen=True)
 class Group:
-    """Flow blocks that come from one block of the text. `heads`: no figure is moved below it."""
+    """The layout blocks of one block of the text. No figure is moved past a group with ``heads`` set."""
 
     blocks: tuple[Placed, ...]
     figure: bool = False
@@ -97,22 +98,22 @@ class Group:
 
 
 def settled(groups: list[Group]) -> list[list[On]]:
-    """The pages. A figure that would leave the page before it half empty lets up to three blocks go first.
+    """Paginate the guide, moving a figure down by up to three blocks where that avoids a large gap.
 
-    It never leaves its section, and keeps its order among the figures.
+    A figure never leaves its section or passes another figure.
     """
     best = groups
     pages = paginate((block for group in best for block in group.blocks), FRAME)
     at = 0
     while at < len(best):
         if best[at].figure and pages_begin_with(pages, best[at].blocks[0]):
-            tried = [_moved(best, at, past) for past in (1, 2, 3)]
-            laid = [
+            candidates = [_moved(best, at, past) for past in (1, 2, 3)]
+            layouts = [
                 (order, paginate((block for group in order for block in group.blocks), FRAME))
-                for order in tried
+                for order in candidates
                 if order
             ]
-            better = min(laid, key=lambda one: _unused(one[1]), default=None)
+            better = min(layouts, key=lambda layout: _unused(layout[1]), default=None)
             if better and _unused(better[1]) < _unused(pages) - 1:
                 best, pages = better
         at += 1
@@ -120,20 +121,20 @@ def settled(groups: list[Group]) -> list[list[On]]:
 
 
 def pages_begin_with(pages: Sequence[Sequence[On]], block: Placed) -> bool:
-    """Whether a page other than the first begins with this block."""
+    """Return True if *block* is at the top of any page but the first."""
     return any(page[0].block is block for page in pages[1:])
 
 
 def _moved(groups: list[Group], at: int, past: int) -> list[Group] | None:
-    """The figure at *at* moved below the *past* groups that follow; None if it must not be."""
+    """Move the figure at index *at* down by *past* groups. Return None if that is not allowed."""
     passed = groups[at + 1 : at + 1 + past]
-    if len(passed) < past or any(one.heads or one.figure for one in passed):
+    if len(passed) < past or any(group.heads or group.figure for group in passed):
         return None
     return [*groups[:at], *passed, groups[at], *groups[at + 1 + past :]]
 
 
 def _unused(pages: Sequence[Sequence[On]]) -> float:
-    """Points left empty at the feet of all pages but the last; a large hole weighs more than small ones."""
+    """Score the empty space at the bottom of all pages but the last. Large gaps and extra pages cost more."""
     holes = 0.0
     for page in pages[:-1]:
         last = page[-1]
@@ -144,7 +145,7 @@ def _unused(pages: Sequence[Sequence[On]]) -> float:
 
 
 class _Setting:
-    """What runs on through a guide: its language, its pictures, the number of the next figure."""
+    """The layout state of a guide: its language, image loader, figure count and section headings."""
 
     def __init__(self, language: str, picture: Callable[[str], Shown]) -> None:
         self.language, self.picture = language, picture
@@ -184,7 +185,7 @@ def _all(text: Text, setting: _Setting, day: date, first_pages: Mapping[str, int
 
 
 def _title(title: str, language: str) -> Drawing:
-    """The product's name small, the title large, a rule below."""
+    """Draw the title block: the product name, the title and a rule."""
     bold, note = serif(language, bold=True), sans(language)
     size = 25.0
     broken = lines(title, bold.width, WIDTH * 1000 / size)
@@ -202,7 +203,7 @@ def _title(title: str, language: str) -> Drawing:
 
 
 def _contents(sections: Sequence[Section], language: str, first_pages: Mapping[str, int]) -> Drawing:
-    """The sections with their pages. The pages are known when it is drawn, not before."""
+    """Draw the table of contents. *first_pages* is read when painting, because pagination fills it."""
     bold, body, step = serif(language, bold=True), serif(language), 18.0
     height = 24 + len(sections) * step
 
@@ -223,7 +224,7 @@ def _contents(sections: Sequence[Section], language: str, first_pages: Mapping[s
 
 
 def _leader(sheet: PdfCanvas, left: float, right: float, y: float) -> None:
-    """Dots that lead from a title to its page; furniture, not text."""
+    """Draw the dot leader between a title and its page number, marked as an artifact."""
     if right > left:
         rgb = f"{HAIR[0]:g} {HAIR[1]:g} {HAIR[2]:g}"
         with sheet.artifact():
@@ -232,12 +233,12 @@ def _leader(sheet: PdfCanvas, left: float, right: float, y: float) -> None:
             )
 
 
-# --- blocks ---------------------------------------------------------------------------------------
+# --- Blocks ---
 
 
 def _set(block: Block, setting: _Setting, following: Block | None) -> Iterator[Placed]:
     language = setting.language
-    # "There are four answers:" does not stand alone above an empty foot.
+    # Keep a lead-in such as "There are four answers:" on the same page as what follows.
     leads = following is not None and following.kind in {"list", "table"} and len(block.text) < _LEADS
     match block.kind:
         case "heading":
@@ -249,18 +250,18 @@ def _set(block: Block, setting: _Setting, following: Block | None) -> Iterator[P
         case "table":
             yield _table(block, language)
         case "note":
-            yield _note([one.text for one in block.blocks], language)
+            yield _note([inner.text for inner in block.blocks], language)
         case "picture":
             yield from _figure(block, setting)
 
 
 def _list(block: Block, language: str) -> Iterator[Placed]:
-    made: list[Node] = []
+    list_nodes: list[Node] = []
 
     def item(sheet: PdfCanvas) -> Node:
-        if not made:
-            made.append(sheet.tags.root.add("L"))
-        return made[0].add("LI")
+        if not list_nodes:
+            list_nodes.append(sheet.tags.root.add("L"))
+        return list_nodes[0].add("LI")
 
     for number, words in enumerate(block.items, 1):
         yield paragraph(
@@ -276,14 +277,14 @@ def _list(block: Block, language: str) -> Iterator[Placed]:
 
 
 class _Whole(Table):
-    """A table that stands on one page; those of a guide are short."""
+    """A table that is never split across pages. A guide's tables are short."""
 
     def least(self) -> tuple[int, int]:
         return len(self.rows), len(self.rows)
 
 
 def _table(block: Block, language: str) -> Table:
-    """Columns as wide as what stands in them asks for."""
+    """Lay out a table with column widths based on the content."""
     style = sans(language)
     size, gutter = 8.6, 9.0
     cells = [[plain(cell) for cell in row] for row in (block.head, *block.rows)]
@@ -296,13 +297,13 @@ def _table(block: Block, language: str) -> Table:
     return _Whole(columns, cells[1:], look, before=5, after=12)
 
 
-def _fitted(natural: Sequence[float], room: float) -> list[float]:
-    """Narrow columns keep their width; the others share what is left in proportion."""
+def _fitted(natural: Sequence[float], available: float) -> list[float]:
+    """Fit columns to the available width. Narrow ones keep their width; the others scale in proportion."""
     widths = list(natural)
     fixed: set[int] = set()
     while True:
         free = [at for at in range(len(widths)) if at not in fixed]
-        left = room - sum(widths[at] for at in fixed)
+        left = available - sum(widths[at] for at in fixed)
         total = sum(natural[at] for at in free)
         small_ones = [at for at in free if total > left and natural[at] <= left / max(len(free), 1)]
         if not small_ones:
@@ -311,21 +312,21 @@ def _fitted(natural: Sequence[float], room: float) -> list[float]:
 
 
 def _note(texts: Sequence[str], language: str) -> Drawing:
-    """Something that must not be missed: on a tint, with a bar at its left."""
+    """Draw a callout, with a tinted background and a bar on the left."""
     style, size = sans(language), 9.6
     step = size * (1.62 if language == "ja" else 1.48)
     pad, inner = 9.0, WIDTH - 28
     broken = [_lines(text, style, size, inner) for text in texts]
-    height = sum(len(one) for one in broken) * step + (len(broken) - 1) * 4 + pad * 2
+    height = sum(len(text_lines) for text_lines in broken) * step + (len(broken) - 1) * 4 + pad * 2
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.artifact():
             sheet.put(f"{_rgb(PAPER)} rg {x:.2f} {top - height:.2f} {WIDTH:.2f} {height:.2f} re f")
             sheet.put(f"{_rgb(INK)} rg {x:.2f} {top - height:.2f} 2.4 {height:.2f} re f")
         y = top - pad
-        for one in broken:
+        for text_lines in broken:
             with sheet.marked(sheet.tags.root.add("P", language=language)):
-                for line in one:
+                for line in text_lines:
                     y -= step
                     at = y + (step - size * 0.68) / 2
                     sheet.words(x + 16, at, line.rstrip(" \u3000\n"), size, style=style)
@@ -339,12 +340,12 @@ def _lines(text: str, style: Family, size: float, width: float) -> list[str]:
 
 
 def _figure(block: Block, setting: _Setting) -> Iterator[Placed]:
-    """A picture in a thin frame, and below it what it shows."""
-    language, shown = setting.language, setting.picture(block.name)
+    """Lay out an image with a thin border and a caption."""
+    language, image = setting.language, setting.picture(block.name)
     setting.figures += 1
-    top_part, bottom_part = shown.part
-    ratio = shown.picture.height * (bottom_part - top_part) / shown.picture.width
-    width = min(shown.width, WIDTH)
+    top_part, bottom_part = image.part
+    ratio = image.picture.height * (bottom_part - top_part) / image.picture.width
+    width = min(image.width, WIDTH)
     height = width * ratio
     if height > _HIGHEST:
         width, height = width * _HIGHEST / height, _HIGHEST
@@ -353,7 +354,7 @@ def _figure(block: Block, setting: _Setting) -> Iterator[Placed]:
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         node = sheet.tags.root.add("Figure", language=language, alternative=block.alternative)
         with sheet.marked(node):
-            sheet.picture(x + left, top - height, width, height, shown.picture, part=shown.part)
+            sheet.picture(x + left, top - height, width, height, image.picture, part=image.part)
         with sheet.artifact():
             sheet.put(
                 f"{_rgb(HAIR)} RG 0.6 w {x + left:.2f} {top - height:.2f} {width:.2f} {height:.2f} re S"
@@ -369,7 +370,7 @@ def _rgb(colour: Colour) -> str:
 
 
 class _Furniture:
-    """Running head from page 2, page number on every page."""
+    """Draws the running header from page 2 on, and the page number on every page."""
 
     def __init__(self, title: str, language: str) -> None:
         self._title, self._language = title, language

@@ -1,8 +1,8 @@
-"""Long texts for people: Markdown files, one for each language, as blocks for a page or for paper. Pure.
+"""Parse the Markdown help texts, one file per language, into blocks for HTML pages and PDF guides.
 
-What may stand in them: headings (``## Title {#id}``, the id the same in all languages), paragraphs with
-links, lists, tables, notes (``>``) and, in guides, pictures (``![alternative](name "caption")``). Help pages
-and printed guides are both made from them, so that a translator writes plain text and no markup of ours.
+Supported are headings (``## Title {#id}``, with the same id in every language), paragraphs with links, lists,
+tables, notes (``>``) and, in guides, images (``![alt text](name "caption")``). Both outputs use this format,
+so translators need no project-specific markup.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ Kind = Literal["heading", "paragraph", "list", "table", "note", "picture"]
 _ID: Final = re.compile(r"\s*\{#([a-z0-9-]+)\}$")
 
 
-class BadText(ValueError):  # noqa: N818 - reads as what happened
-    """A text file holds something that neither page nor paper can show; says which line."""
+class BadText(ValueError):  # noqa: N818 - named for the condition that it reports
+    """A text uses Markdown that cannot be rendered. The message gives the line where it is known."""
 
 
 @dataclass(frozen=True)
 class Span:
-    """Words, and where they lead, if they do."""
+    """A run of text with an optional link target."""
 
     text: str
     href: str = ""
@@ -41,11 +41,14 @@ Words = tuple[Span, ...]
 
 @dataclass(frozen=True)
 class Block:
-    """One block; which fields are filled depends on its kind.
+    """A block of a document. The fields in use depend on its kind.
 
-    `level` and `id` of a heading; `words` of headings, paragraphs and captions; `items` of a list, each a
-    list of blocks' words, `ordered` or not; `head` and `rows` of a table; `blocks` of a note; `name` and
-    `alternative` of a picture.
+    - heading: ``words``, ``level``, ``id``
+    - paragraph: ``words``
+    - list: ``items``, ``ordered``
+    - table: ``head``, ``rows``
+    - note: ``blocks``
+    - picture: ``name``, ``alternative`` and the caption in ``words``
     """
 
     kind: Kind
@@ -62,13 +65,13 @@ class Block:
 
     @property
     def text(self) -> str:
-        """The words without their links."""
+        """The block's text without links."""
         return plain(self.words)
 
 
 @dataclass(frozen=True)
 class Section:
-    """A heading of the second level and all that stands below it."""
+    """A second-level heading and the blocks under it."""
 
     title: str
     id: str
@@ -77,7 +80,7 @@ class Section:
 
 @dataclass(frozen=True)
 class Text:
-    """A whole file: its title, what stands before the first section, the sections."""
+    """A parsed file: its title, the blocks before the first section, and its sections."""
 
     title: str
     lead: tuple[Block, ...]
@@ -85,25 +88,25 @@ class Text:
 
 
 def plain(words: Words) -> str:
-    """Words as they are printed, without links."""
+    """Return the text of *words* without links."""
     return "".join(span.text for span in words)
 
 
 def languages(name: str, folder: Path = TEXTS) -> tuple[str, ...]:
-    """The languages that the text *name* is there in, English first."""
-    found = {path.name.split(".")[1] for path in folder.glob(f"{name}.*.*")}
-    return tuple(sorted(found, key=lambda code: (code != "en", code)))
+    """Return the languages in which the text *name* is available, English first."""
+    codes = {path.name.split(".")[1] for path in folder.glob(f"{name}.*.*")}
+    return tuple(sorted(codes, key=lambda code: (code != "en", code)))
 
 
 @lru_cache(maxsize=32)
 def load(name: str, language: str, folder: Path = TEXTS) -> Text:
-    """The text *name* in *language*, in English where there is no translation. Raises `BadText`."""
+    """Load the text *name* in *language*, falling back to English. Raises `MarkdownError`."""
     path = folder / f"{name}.{language}.md"
     return read((path if path.exists() else folder / f"{name}.en.md").read_text("utf-8"))
 
 
 def read(source: str) -> Text:
-    """The blocks of a Markdown text, in sections. Raises `BadText`."""
+    """Parse Markdown into sections and blocks. Raises `MarkdownError`."""
     tokens = MarkdownIt("commonmark", {"html": False}).enable("table").parse(source)
     blocks = list(_blocks(tokens))
     if not blocks or blocks[0].kind != "heading" or blocks[0].level != 1:
@@ -129,15 +132,15 @@ def _blocks(tokens: Sequence[Token]) -> Iterator[Block]:
         inside = tokens[at + 1 : end]
         match token.type:
             case "heading_open":
-                words, marked = _with_id(_words(inside[0]))
-                yield Block("heading", words=words, level=int(token.tag[1]), id=marked)
+                words, heading_id = _with_id(_words(inside[0]))
+                yield Block("heading", words=words, level=int(token.tag[1]), id=heading_id)
             case "paragraph_open":
                 yield _paragraph(inside[0])
             case "bullet_list_open" | "ordered_list_open":
-                items = tuple(_item(inside, one) for one in _opening(inside, "list_item_open"))
+                items = tuple(_item(inside, start) for start in _opening(inside, "list_item_open"))
                 yield Block("list", items=items, ordered=token.type.startswith("ordered"))
             case "table_open":
-                rows = [_cells(inside, one) for one in _opening(inside, "tr_open")]
+                rows = [_cells(inside, start) for start in _opening(inside, "tr_open")]
                 yield Block("table", head=rows[0], rows=tuple(rows[1:]))
             case "blockquote_open":
                 yield Block("note", blocks=tuple(_blocks(inside)))
@@ -147,7 +150,7 @@ def _blocks(tokens: Sequence[Token]) -> Iterator[Block]:
 
 
 def _end(tokens: Sequence[Token], start: int) -> int:
-    """Where the block that opens at *start* closes."""
+    """Return the index of the token that closes the block opened at *start*."""
     depth = 0
     for at in range(start, len(tokens)):
         depth += tokens[at].nesting
@@ -157,7 +160,7 @@ def _end(tokens: Sequence[Token], start: int) -> int:
 
 
 def _opening(tokens: Sequence[Token], kind: str) -> list[int]:
-    """The places of the outermost tokens of this kind."""
+    """Return the indexes of the outermost tokens of type *kind*."""
     least = min((token.level for token in tokens if token.type == kind), default=0)
     return [at for at, token in enumerate(tokens) if token.type == kind and token.level == least]
 
@@ -207,7 +210,10 @@ def _words(token: Token) -> Words:
 
 
 def _joined(spans: Sequence[Span]) -> Words:
-    """Neighbours that lead to one place are joined; a line's end is a space between narrow characters."""
+    """Merge adjacent spans with the same link.
+
+    A soft line break becomes a space, or is dropped next to a wide (East Asian) character.
+    """
     out: list[Span] = []
     for number, span in enumerate(spans):
         text = span.text
@@ -227,11 +233,11 @@ def _wide(char: str) -> bool:
 
 
 def _with_id(words: Words) -> tuple[Words, str]:
-    """A heading's words, and the id at their end."""
+    """Split the trailing ``{#id}`` off a heading. Return the remaining spans and the id."""
     if not words:
         return words, ""
     last = words[-1]
-    found = _ID.search(last.text)
-    if not found:
+    match = _ID.search(last.text)
+    if not match:
         return words, ""
-    return (*words[:-1], Span(last.text[: found.start()], last.href)), found[1]
+    return (*words[:-1], Span(last.text[: match.start()], last.href)), match[1]

@@ -1,4 +1,4 @@
-"""What each permission allows, in words; who has it is read from `POLICY`. Pure."""
+"""Descriptions of the permissions, for the help page. `POLICY` defines which roles have them."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ ROOMS: Final[Mapping[str, LazyMessage]] = {
     "errands": msg("Long work"),
     "api": msg("Programs"),
 }
-"""The rooms in the order of the work, as headings."""
+"""The heading of each permission prefix, in workflow order."""
 
 POWERS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.own_account_use: msg("change one’s own name, language and password"),
@@ -139,7 +139,7 @@ POWERS: Final[Mapping[Permission, LazyMessage]] = {
 
 @dataclass(frozen=True)
 class Power:
-    """A permission in words, who has it, and whether identity must be proven afresh for it."""
+    """A permission's description, its roles and whether it requires step-up authentication."""
 
     sentence: LazyMessage
     roles: frozenset[Role]
@@ -147,14 +147,14 @@ class Power:
 
 
 def powers(of: Sequence[Role]) -> list[tuple[LazyMessage, list[Power]]]:
-    """What at least one of these roles may do, by room."""
-    found: list[tuple[LazyMessage, list[Power]]] = []
-    for room, heading in ROOMS.items():
+    """Return the permissions that at least one of the roles *of* has, grouped by feature."""
+    groups: list[tuple[LazyMessage, list[Power]]] = []
+    for feature, heading in ROOMS.items():
         lines = [
             Power(sentence, POLICY[permission].roles, POLICY[permission].proof is not None)
             for permission, sentence in POWERS.items()
-            if permission.split(":")[0] == room and POLICY[permission].roles & set(of)
+            if permission.split(":")[0] == feature and POLICY[permission].roles & set(of)
         ]
         if lines:
-            found.append((heading, lines))
-    return found
+            groups.append((heading, lines))
+    return groups

@@ -1,4 +1,4 @@
-"""Help: how things are done, the words, who may do what, the printable guides. Open to everybody."""
+"""Public help pages: instructions, the glossary, role permissions and the printable guides."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ bp = Blueprint("help", __name__)
 
 @public(bp, "/help")
 def index() -> ResponseReturnValue:
-    """What each kind of reader does here, and answers to what is asked often."""
+    """Show the instructions for each type of user and the frequently asked questions."""
     text = markdown.load("help", language())
-    numbered = [(f"{n}. {one.title}", one) for n, one in enumerate(text.sections, 1)]
+    numbered = [(f"{n}. {section.title}", section) for n, section in enumerate(text.sections, 1)]
     return render_template("desk/help.html", sections=numbered, guides=_guides())
 
 
 @public(bp, "/help/words")
 def words() -> ResponseReturnValue:
-    """The words of the portal, in the order of the reader's language."""
+    """Show the glossary, sorted for the user's language."""
     return render_template("desk/words.html", groups=glossary.grouped(glossary.words(language())))
 
 
 @public(bp, "/help/roles")
 def roles() -> ResponseReturnValue:
-    """Who may do what, as `POLICY` has it. No secret: a company should know who may do what with its data."""
+    """Show each role's permissions from `POLICY`. Public, so that a company knows who can access its data."""
     parts = [
         (
             "members",
@@ -51,25 +51,27 @@ def roles() -> ResponseReturnValue:
 
 
 def _guides() -> list[dict[str, Any]]:
-    """The guides in the reader's language: title, file and size in bytes."""
-    found = []
+    """Return the guides in the user's language, with title, file and size in kilobytes."""
+    guides = []
     for guide in guide_builder.GUIDES:
-        there = markdown.languages(f"guide-{guide}")
-        code = language() if language() in there else there[0]
+        available = markdown.languages(f"guide-{guide}")
+        code = language() if language() in available else available[0]
         name = guide_builder.file_name(guide, code)
         size = (guide_builder.FOLDER / name).stat().st_size
         title = markdown.load(f"guide-{guide}", code).title
-        found.append({"title": title, "file": f"guides/{name}", "kilobytes": round(size / 1000), "id": guide})
-    return found
+        guides.append(
+            {"title": title, "file": f"guides/{name}", "kilobytes": round(size / 1000), "id": guide}
+        )
+    return guides
 
 
 @bp.app_template_global()
 def glossary_word(id_: str) -> glossary.Word:
-    """A word of the glossary in the page's language, for ``ui.word``."""
+    """Return a glossary entry in the page's language, for the ``ui.word`` macro."""
     return glossary.word(id_, language())
 
 
 @bp.app_template_global()
 def guide_file(guide: str) -> str:
-    """The static file of a guide in the page's language, for links to it."""
-    return str(next(one["file"] for one in _guides() if one["id"] == guide))
+    """Return the static file name of a guide in the page's language."""
+    return str(next(entry["file"] for entry in _guides() if entry["id"] == guide))
