@@ -1,1 +1,1 @@
-"""Retention, erasure, data export."""
+"""Personal data: retention, erasure and export."""

@@ -1,7 +1,7 @@
-"""All that the portal holds about one person, for that person (GDPR Art. 15 and 20).
+"""Export all personal data held about a user, for that user (GDPR Art. 15 and 20).
 
-Found by the tables themselves: every column that refers to people is looked through, so that nothing is left
-out because somebody forgot to add it here.
+References to the user are found by inspecting the schema's foreign keys, so a new column is included
+automatically.
 """
 
 from __future__ import annotations
@@ -23,16 +23,16 @@ from portal.privacy.inventory import OWN
 
 
 def gather(session: Session, act: Actor) -> Mapping[str, Any]:
-    """The acting person's own data as JSON: account, seats, sign-ins, mail, and what they did when.
+    """Return the actor's personal data as JSON: account, seats, sign-ins, email and past actions.
 
-    Texts that a company wrote belong to the company and stay on its pages. Of a sign-off the person is given
-    who, when, from where and how proven, as the evidence has it; not how the company voted.
+    Texts that a company wrote belong to the company and are not included. For a sign-off, the export has the
+    evidence (who, when, from where and how authenticated) but not the company's vote.
     """
     require_permission(act, Permission.own_account_use)
     person = identity.people(session, [act.person_id or ""]).get(act.person_id or "")
     if person is None:
         raise NotFound
-    addresses = {one.lower() for one in (person.email, *identity.earlier_addresses(session, person.id))}
+    addresses = {email.lower() for email in (person.email, *identity.earlier_addresses(session, person.id))}
     return {
         "format": "rensho/person/1",
         "made_at": act.at.isoformat(),
@@ -46,11 +46,11 @@ def gather(session: Session, act: Actor) -> Mapping[str, Any]:
         },
         "seats": [
             {
-                "for": dict(one.member_names) if one.member_names else "association",
-                "title": dict(one.title),
-                "roles": sorted(role.value for role in one.granted),
+                "for": dict(seat.member_names) if seat.member_names else "association",
+                "title": dict(seat.title),
+                "roles": sorted(role.value for role in seat.granted),
             }
-            for one in members.seats_of(session, person.id)
+            for seat in members.seats_of(session, person.id)
         ],
         **{table: list(_own(session, table, person.id)) for table, columns in OWN.items() if columns},
         "mail": list(_mail(session, addresses)),
@@ -67,8 +67,8 @@ def _plain(row: sa.RowMapping) -> dict[str, Any]:
 
 
 def _rows(session: Session, table: str, columns: tuple[str, ...], where: Any) -> Iterator[dict[str, Any]]:
-    held = Base.metadata.tables[table]
-    query = sa.select(*(held.c[name] for name in columns)).where(where(held.c))
+    definition = Base.metadata.tables[table]
+    query = sa.select(*(definition.c[name] for name in columns)).where(where(definition.c))
     return (_plain(row) for row in session.execute(query).mappings())
 
 
@@ -92,21 +92,21 @@ def _signed(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
 
 
 def _done(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
-    """Everywhere else that the person's identifier stands: where, as what, and when."""
+    """Yield the table, column, primary key and time of every other reference to the person."""
     for name, table in sorted(Base.metadata.tables.items()):
         if name in OWN:
             continue
         for column in table.columns:
             if not any(key.column.table.name == "person" for key in column.foreign_keys):
                 continue
-            when = _when(table, column.name)
-            shown = [*table.primary_key.columns, *([when] if when is not None else [])]
-            for row in session.execute(sa.select(*shown).where(column == person_id)).mappings():
+            time_column = _when(table, column.name)
+            selected = [*table.primary_key.columns, *([time_column] if time_column is not None else [])]
+            for row in session.execute(sa.select(*selected).where(column == person_id)).mappings():
                 yield {"where": name, "as": column.name, **_plain(row)}
 
 
 def _when(table: sa.Table, who: str) -> sa.Column[Any] | None:
-    """The time that belongs to a column of a person: ``written_at`` to ``written_by``, else ``at``."""
+    """Return the time column of a person column: ``written_at`` for ``written_by``, else a generic one."""
     for name in (who.replace("_by", "_at"), "at", "created_at"):
         if name in table.columns and isinstance(table.columns[name].type, Instant):
             return table.columns[name]

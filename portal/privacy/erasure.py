@@ -1,7 +1,8 @@
-"""A person's account is erased, over all rooms: first what would happen, then the deed.
+"""Erase a user's account across all features: preview first, then apply.
 
-Name, address and all that is about the person alone go; identifiers stay, and lead to an empty row. What a
-letter rests on stays as it was signed (GDPR Art. 17(3)(e)): log, letters and receipts verify as before.
+The name, email address and all data that concerns only the user are deleted. Identifiers remain and refer to
+an anonymized row. Evidence for a letter stays as it was signed (GDPR Art. 17(3)(e)), so the log, letters and
+receipts still verify.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ from portal.privacy.inventory import BY_NAME, NAMES, NOBODY, OWN, SIGNED
 
 @dataclass(frozen=True)
 class Plan:
-    """What erasing the account of *person* would do; *refusals* stand against it."""
+    """The effect of erasing ``person``: what blocks it (``refusals``), what goes and what stays."""
 
     person: identity.PersonView
     refusals: tuple[LazyMessage, ...]
@@ -39,13 +40,13 @@ class Plan:
 
     @cached_property
     def digest(self) -> str:
-        """Of all that is shown, so that nothing else is done than what was read."""
+        """The digest of everything in the preview, so that only the reviewed plan is applied."""
         parts = (self.refusals, self.goes, self.stays)
-        return digest_of([self.person.id, *([one.as_json() for one in part] for part in parts)])
+        return digest_of([self.person.id, *([message.as_json() for message in part] for part in parts)])
 
 
 def plan(session: Session, act: Actor, *, person_id: str) -> Plan:
-    """What would happen, for an administrator. Raises `NotFound`, also for an account that is erased."""
+    """Return the preview of an erasure. Raises `NotFound` if the account is missing or already erased."""
     require_permission(act, Permission.person_manage, to_look=True)
     person = identity.people(session, [person_id]).get(person_id)
     if person is None or person.email == _instead(person_id):
@@ -59,7 +60,7 @@ def plan(session: Session, act: Actor, *, person_id: str) -> Plan:
 
 
 def _instead(person_id: str) -> str:
-    """The address of an erased account: it can never be anybody's (RFC 2606 §2)."""
+    """Return the placeholder email address of an erased account, in a reserved domain (RFC 2606 §2)."""
     return f"{person_id}@erased.invalid"
 
 
@@ -74,8 +75,8 @@ def _addresses(session: Session, person: identity.PersonView) -> frozenset[str]:
 
 
 def _has_signed(session: Session, person_id: str) -> bool:
-    """Whether a letter rests on who the person was: title and authority."""
-    return any(_count(session, one, "person_id", person_id) for one in ("signoff", "countersignature"))
+    """Return True if the person has signed off or countersigned, so their title and authority must stay."""
+    return any(_count(session, table, "person_id", person_id) for table in ("signoff", "countersignature"))
 
 
 def _refusals(session: Session, act: Actor, person: identity.PersonView) -> Iterator[LazyMessage]:
@@ -87,7 +88,7 @@ def _refusals(session: Session, act: Actor, person: identity.PersonView) -> Iter
 
 def _goes(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
     yield msg("The account: name, e-mail address, password, second factors and preferences")
-    if count := sum(_count(session, one, "person_id", person.id) for one in ("session", "account_event")):
+    if count := sum(_count(session, table, "person_id", person.id) for table in ("session", "account_event")):
         yield msg_plural(
             "%(n)s sign-in or change of the account", "%(n)s sign-ins and changes of the account", count
         )
@@ -98,7 +99,7 @@ def _goes(session: Session, person: identity.PersonView) -> Iterator[LazyMessage
         yield msg_plural(
             "Name and address in %(n)s invitation", "Name and address in %(n)s invitations", count
         )
-    if count := sum(_count(session, table, who, person.id) for table, who, _name in NAMES):
+    if count := sum(_count(session, table, column, person.id) for table, column, _name in NAMES):
         yield msg_plural(
             "The name beside %(n)s comment, proposal or draft; its text stays",
             "The name beside %(n)s comments, proposals and drafts; their texts stay",
@@ -107,7 +108,7 @@ def _goes(session: Session, person: identity.PersonView) -> Iterator[LazyMessage
 
 
 def _stays(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
-    if count := sum(_count(session, table, who, person.id) for table, who in SIGNED):
+    if count := sum(_count(session, table, column, person.id) for table, column in SIGNED):
         yield msg_plural(
             "%(n)s act with the name as it was signed: evidence of a letter or its clauses",
             "%(n)s acts with the name as it was signed: evidence of letters and their clauses",
@@ -120,20 +121,21 @@ def _stays(session: Session, person: identity.PersonView) -> Iterator[LazyMessag
 
 
 def erase(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
-    """Erase the account. It is not undone. *shown*: the digest of the plan that was read.
+    """Erase the account. This cannot be undone.
 
-    Raises `StaleDataError` where it is another now, `Conflict` where something stands against it, `NotFound`.
+    *shown* is the digest of the reviewed preview. Raises `StaleDataError` if the preview has changed,
+    `Conflict` if something blocks the erasure, or `NotFound`.
     """
     require_permission(act, Permission.person_manage, about=step_up_binding(person_id, shown))
-    found = plan(session, act, person_id=person_id)
-    if found.digest != shown:
+    preview = plan(session, act, person_id=person_id)
+    if preview.digest != shown:
         raise StaleDataError(
             msg("Something about this account changed meanwhile. Read again what will happen.")
         )
-    if found.refusals:
-        raise Conflict(found.refusals[0])
+    if preview.refusals:
+        raise Conflict(preview.refusals[0])
     identity.disable(session, act, person_id=person_id)
-    addresses = _addresses(session, found.person)
+    addresses = _addresses(session, preview.person)
     registry.erase_person(
         session,
         person_id=person_id,
@@ -144,12 +146,12 @@ def erase(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
     )
     outbox.forget_to(session, addresses)
     _forget_answers(session, addresses)
-    for table, who, name in NAMES:
+    for table, person_column, name in NAMES:
         rows = Base.metadata.tables[table]
-        session.execute(sa.update(rows).where(rows.c[who] == person_id).values({name: NOBODY}))
+        session.execute(sa.update(rows).where(rows.c[person_column] == person_id).values({name: NOBODY}))
     for table, name in BY_NAME:
         rows = Base.metadata.tables[table]
-        session.execute(sa.update(rows).where(rows.c[name] == found.person.name).values({name: NOBODY}))
+        session.execute(sa.update(rows).where(rows.c[name] == preview.person.name).values({name: NOBODY}))
     for table in OWN:
         rows = Base.metadata.tables[table]
         session.execute(sa.delete(rows).where(rows.c.person_id == person_id))
@@ -158,16 +160,17 @@ def erase(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
 
 
 def _forget_answers(session: Session, addresses: frozenset[str]) -> None:
-    """What the API keeps to answer a repeated request may be the person's invitation."""
+    """Delete stored API responses that contain one of the email addresses, such as an invitation."""
     rows = Base.metadata.tables["api_answer"]
     for address in addresses:
         session.execute(sa.delete(rows).where(rows.c.answer.icontains(f'"{address}"', autoescape=True)))
 
 
 def ask(session: Session, act: Actor) -> None:
-    """Ask the association to erase one's own account: its administrators are written to.
+    """Email the association's administrators a request to erase the actor's account.
 
-    At most one message a day to each. They decide, because a seat may have to be handed over first.
+    Each gets at most one such message a day per user. They decide, because a seat may have to be handed over
+    first.
     """
     require_permission(act, Permission.own_account_use)
     person = identity.people(session, [act.person_id or ""]).get(act.person_id or "")

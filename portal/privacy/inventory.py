@@ -1,8 +1,8 @@
-"""Where the database holds data about a person, table by table. Pure.
+"""The inventory of personal data in the database, by table.
 
-Everywhere else a person is an identifier, which says nothing once the person's own row is empty. A test
-goes through all columns that could hold a name or an address, and fails on one that is in no list: whoever
-adds a column decides what erasing an account does to it.
+All other tables refer to a person only by id, which reveals nothing once the person's row is anonymized. A
+test fails for any column that could hold a name or an address and is not listed, so each new column needs a
+decision about how erasure treats it.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 NOBODY: Final = "—"
-"""What stands where the name of an erased person stood."""
+"""The placeholder for an erased person's name."""
 
 OWN: Final = {
     "challenge": (),
@@ -22,9 +22,9 @@ OWN: Final = {
     "account_event": ("kind", "at", "by_other", "address", "user_agent"),
     "session": ("created_at", "last_seen_at", "address", "user_agent", "revoked_at"),
 }
-"""Rows (by ``person_id``) that are about the person alone: deleted with the account, in this order.
+"""Tables whose rows (by ``person_id``) concern only that person, in the order of deletion.
 
-With the columns that the person is given in an export; no secret, and no hash of one.
+The values are the columns included in a data export. They never include a secret or its hash.
 """
 
 NAMES: Final = (
@@ -36,10 +36,10 @@ NAMES: Final = (
     ("wording_hold", "asked_by", "asked_by_name"),
     ("wording_hold", "decided_by", "decided_by_name"),
 )
-"""Table, who, and the name as it was then: the row stays, the name goes."""
+"""Copies of a person's name, as (table, person column, name column). Erasure replaces only the name."""
 
 BY_NAME: Final = (("letter_comment", "settled_by_name"),)
-"""A name with no identifier beside it. Somebody of the same name loses it there too, which harms less."""
+"""Name columns with no person id. Erasure also clears a namesake's name, which is the lesser harm."""
 
 SIGNED: Final = (
     ("signoff", "person_id"),
@@ -52,4 +52,4 @@ SIGNED: Final = (
     ("clause_version", "written_by"),
     ("clause_release", "decided_by"),
 )
-"""Evidence, with the name as it was signed: append-only, and not erased."""
+"""Evidence that records the name as it was signed. It is append-only and never erased."""

@@ -1,4 +1,4 @@
-"""Data about people whose time is over are deleted, over all rooms. Called once an hour by the worker."""
+"""Delete personal data whose retention period has ended. The worker runs this hourly."""
 
 from __future__ import annotations
 
@@ -18,33 +18,35 @@ from portal.privacy.retention import CHOSEN, kept_for
 
 
 def periods(session: Session, act: Actor) -> Mapping[str, timedelta]:
-    """For how long the association keeps things, by the keys of `portal.privacy.retention`."""
+    """Return the association's retention periods, by the keys of `portal.privacy.retention`."""
     association = members.find_association(session, act)
-    return {one.key: kept_for(one.key, association.settings if association else {}) for one in CHOSEN}
+    return {rule.key: kept_for(rule.key, association.settings if association else {}) for rule in CHOSEN}
 
 
 def is_due(session: Session, act: Actor) -> bool:
-    """Whether there may be something to delete: a look that an idle worker can afford."""
-    kept = periods(session, act)
+    """Return True if there may be expired data. Cheap enough for an idle worker to poll."""
+    retention = periods(session, act)
     return (
-        identity.is_past(session, act, sessions_kept=kept["sessions"])
-        or outbox.has_past(session, before=act.at - kept["mails"])
-        or registry.has_over(session, before=act.at - kept["invitations"])
+        identity.is_past(session, act, sessions_kept=retention["sessions"])
+        or outbox.has_past(session, before=act.at - retention["mails"])
+        or registry.has_over(session, before=act.at - retention["invitations"])
     )
 
 
 def forget(session: Session, act: Actor) -> Mapping[str, int]:
-    """Delete what is due; how many of what, by `portal.privacy.retention`. The log says so too."""
-    kept = periods(session, act)
+    """Delete expired data. Log and return the number of deleted items by retention key."""
+    retention = periods(session, act)
     counts = {
-        **identity.sweep(session, act, sessions_kept=kept["sessions"], events_kept=kept["account_events"]),
-        "mails": outbox.forget(session, before=act.at - kept["mails"]),
-        "invitations": registry.forget_over(session, before=act.at - kept["invitations"]),
+        **identity.sweep(
+            session, act, sessions_kept=retention["sessions"], events_kept=retention["account_events"]
+        ),
+        "mails": outbox.forget(session, before=act.at - retention["mails"]),
+        "invitations": registry.forget_over(session, before=act.at - retention["invitations"]),
     }
-    found = {key: count for key, count in counts.items() if count}
-    if found:
-        log.append(session, act, "desk:data:forgotten", "data", found)
-    return found
+    deleted = {key: count for key, count in counts.items() if count}
+    if deleted:
+        log.append(session, act, "desk:data:forgotten", "data", deleted)
+    return deleted
 
 
 def read_retention_period(key: str) -> timedelta:

@@ -1,8 +1,9 @@
-"""What the portal keeps of people, why, and for how long: one table. Pure.
+"""The data retention policy: which personal data is stored, why, and for how long.
 
-The page *What is kept about people*, the worker that deletes what is due, and the settings read it. Of all
-that is deleted after a time the association's staff chooses the period, between two limits that follow from
-what the thing is for. (GDPR Art. 5(1)(e), 13(2)(a); 個人情報の保護に関する法律 第22条.)
+The privacy page, the purge job and the settings form all read this table. For data that expires, staff choose
+the period within limits that follow from its purpose.
+
+See GDPR Art. 5(1)(e) and 13(2)(a), and 個人情報の保護に関する法律 第22条.
 """
 
 from __future__ import annotations
@@ -17,10 +18,10 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
 @dataclass(frozen=True)
 class Kind:
-    """One kind of data about people.
+    """The retention rule for one category of personal data.
 
-    ``days`` after its time the worker deletes it; None: it stays, and ``until`` says for how long.
-    ``choice``: the fewest and the most days that staff may choose in place of ``days``.
+    ``days`` is the default retention period. If it is None, the data does not expire and ``until`` describes
+    how long it stays. ``choice`` is the minimum and maximum period that staff may set, in days.
     """
 
     key: str
@@ -32,7 +33,7 @@ class Kind:
 
     @property
     def setting(self) -> str:
-        """Under which name the association's choice is kept."""
+        """The key under which the association's settings store the chosen period."""
         return f"kept_{self.key}"
 
 
@@ -100,19 +101,19 @@ KINDS: Final = (
         choice=(30, 1095),
     ),
 )
-"""In the order of the page."""
+"""All retention rules, in the order of the privacy page."""
 
 CHOSEN: Final = tuple(kind for kind in KINDS if kind.choice is not None)
-"""Those whose period staff chooses."""
+"""The rules whose period staff can configure."""
 
 
 def kind_of(key: str) -> Kind:
-    """The kind called *key*."""
+    """Return the retention rule called *key*."""
     return next(kind for kind in KINDS if kind.key == key)
 
 
 def kept_days(key: str, settings: Mapping[str, Any]) -> int:
-    """For how many days things of a kind are kept, as the association's *settings* have it."""
+    """Return the retention period in days from the association's *settings*, within the rule's limits."""
     kind = kind_of(key)
     if kind.days is None or kind.choice is None:
         raise ValueError(f"{key} is not deleted after a time")
@@ -124,12 +125,12 @@ def kept_days(key: str, settings: Mapping[str, Any]) -> int:
 
 
 def kept_for(key: str, settings: Mapping[str, Any]) -> timedelta:
-    """The same as a time."""
+    """Return the retention period as a timedelta."""
     return timedelta(days=kept_days(key, settings))
 
 
 def period(kind: Kind, settings: Mapping[str, Any]) -> LazyMessage:
-    """How long, in words."""
+    """Describe the retention period for display."""
     if kind.until is not None:
         return kind.until
     return msg_plural("%(n)s day", "%(n)s days", kept_days(kind.key, settings))

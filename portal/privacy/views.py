@@ -1,4 +1,4 @@
-"""Pages about people's data: what is kept, one's own, and an account that is erased."""
+"""Privacy pages: the retention policy, a user's data export and account erasure."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ log = logging.getLogger(__name__)
 
 @public(bp, "/privacy")
 def privacy() -> ResponseReturnValue:
-    """What is kept of people, why, and for how long."""
+    """Show which personal data is stored, why, and for how long."""
     act = current_actor()
     association = db.read(members.find_association, act)
     chosen = association.settings if association else {}
@@ -37,35 +37,37 @@ def privacy() -> ResponseReturnValue:
         "desk/privacy.html",
         kinds=retention.KINDS,
         association=association,
-        periods={one.key: retention.period(one, chosen) for one in retention.KINDS},
+        periods={rule.key: retention.period(rule, chosen) for rule in retention.KINDS},
         may_change=act.may(Permission.association_edit),
     )
 
 
 @cache
 def _periods_form() -> type[Form]:
-    """A number of days for each kind whose period staff chooses."""
+    """Build the form class with one field, in days, for each configurable retention period."""
     fields = {
-        one.setting: IntegerField(one.key, [InputRequired(), NumberRange(*one.choice)])
-        for one in retention.CHOSEN
-        if one.choice
+        rule.setting: IntegerField(rule.key, [InputRequired(), NumberRange(*rule.choice)])
+        for rule in retention.CHOSEN
+        if rule.choice
     }
     return type("PeriodsForm", (Form,), {**fields, "shown": HiddenField()})
 
 
 @route(bp, "/association/periods", Permission.association_edit, methods=["GET", "POST"])
 def periods() -> ResponseReturnValue:
-    """For how long things are kept, where law leaves the choice."""
+    """Edit the retention periods that the law leaves to the association."""
     association = db.read(members.find_association, current_actor())
     if association is None:
         raise NotFound(msg("The association’s name and address have not been entered yet."))
-    now = {one.setting: retention.kept_days(one.key, association.settings) for one in retention.CHOSEN}
-    form = _periods_form()(shown=association.digest, **now)
-    for one in retention.CHOSEN:
-        form[one.setting].label.text = one.what.render(language())
+    current_days = {
+        rule.setting: retention.kept_days(rule.key, association.settings) for rule in retention.CHOSEN
+    }
+    form = _periods_form()(shown=association.digest, **current_days)
+    for rule in retention.CHOSEN:
+        form[rule.setting].label.text = rule.what.render(language())
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        chosen = {name: form[name].data for name in now}
+        chosen = {name: form[name].data for name in current_days}
         try:
             db.run(members.choose, current_actor(), choices=chosen, shown=form["shown"].data or "")
         except Conflict as error:
@@ -78,15 +80,15 @@ def periods() -> ResponseReturnValue:
 
 @route(bp, "/account/data", Permission.own_account_use)
 def own() -> ResponseReturnValue:
-    """One's own data: take them along, or ask to have them erased."""
+    """Show the page on which users download their data or request its erasure."""
     return render_template("desk/own_data.html")
 
 
 @route(bp, "/account/data.json", Permission.own_account_use)
 def own_file() -> ResponseReturnValue:
-    """One's own data as a file."""
-    found = db.read(data_export.gather, current_actor())
-    text = json.dumps(found, ensure_ascii=False, indent=2)
+    """Download the user's personal data as JSON."""
+    data = db.read(data_export.gather, current_actor())
+    text = json.dumps(data, ensure_ascii=False, indent=2)
     return Response(
         text, mimetype="application/json", headers={"Content-Disposition": as_file("my-data.json")}
     )
@@ -94,7 +96,7 @@ def own_file() -> ResponseReturnValue:
 
 @route(bp, "/account/data/erasure", Permission.own_account_use, methods=["POST"])
 def ask_erasure() -> ResponseReturnValue:
-    """Ask the association to erase one's own account."""
+    """Ask the association to erase the user's account."""
     db.run(erasure.ask, current_actor())
     return flash_and_redirect(
         msg("The association has been asked to erase your account. It answers you by mail."), "desk.own"
@@ -102,7 +104,7 @@ def ask_erasure() -> ResponseReturnValue:
 
 
 class EraseForm(StepUpForm):
-    """The digest of what was shown about the account."""
+    """Confirm an erasure, with the digest of the reviewed preview."""
 
     permission = Permission.person_manage
     shown = HiddenField()
@@ -110,10 +112,10 @@ class EraseForm(StepUpForm):
 
 @route(bp, "/people/<person_id>/erase", Permission.person_manage, methods=["GET", "POST"])
 def erase(person_id: str) -> ResponseReturnValue:
-    """Look at what erasing an account would do, and confirm."""
-    found = db.read(erasure.plan, current_actor(), person_id=person_id)
+    """Preview an account's erasure and confirm it."""
+    preview = db.read(erasure.plan, current_actor(), person_id=person_id)
     form = EraseForm()
-    form.binds(person_id, form.shown.data or found.digest)
+    form.binds(person_id, form.shown.data or preview.digest)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -123,16 +125,16 @@ def erase(person_id: str) -> ResponseReturnValue:
         except (Conflict, ProofNeeded, RateLimitExceeded) as error:
             problems = (FieldError("", error.sentence),)
         else:
-            # After a restore the database's own log does not know of it any more: this line does.
+            # Restoring a backup loses the database's record of the erasure; this log line survives it.
             facts = {"event": "erased", "person": person_id}
             log.warning("erased person %s", person_id, extra={"facts": facts})
             return flash_and_redirect(msg("The account has been erased."), "members.index")
-    found = db.read(erasure.plan, current_actor(), person_id=person_id)
-    form.shown.data = found.digest
-    form.binds(person_id, found.digest)
+    preview = db.read(erasure.plan, current_actor(), person_id=person_id)
+    form.shown.data = preview.digest
+    form.binds(person_id, preview.digest)
     page = render_template(
         "desk/erase.html",
-        plan=found,
+        plan=preview,
         form=form,
         problems=problems,
         here=url_for("desk.erase", person_id=person_id),
