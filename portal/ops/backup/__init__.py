@@ -1,1 +1,1 @@
-"""A backup of everything in one file, and how it is put back."""
+"""Back up an installation to a single file, and restore it."""

@@ -1,7 +1,8 @@
-"""The file of a backup: a ZIP archive that any program opens, with a manifest of all that is in it.
+"""The backup file format: a standard ZIP archive with a manifest.
 
-``manifest.json`` says what there is, with digests; ``tables/NAME.jsonl`` are the tables (`tables`), under
-``files/`` and ``passing/`` are files named by their digest, ``keys`` is sealed by a passphrase (`sealed`).
+``manifest.json`` lists the parts with their digests. ``tables/NAME.jsonl`` holds a table (`dump.py`).
+``files/`` and ``passing/`` hold files named by their digest. ``keys`` is encrypted with a passphrase
+(`key_encryption.py`).
 """
 
 from __future__ import annotations
@@ -26,21 +27,21 @@ _PART: Final = 1 << 20
 
 
 class BadBackup(PortalError):
-    """The file is no backup, or not whole any more."""
+    """The file is not a backup, or is damaged."""
 
 
 class Writer:
-    """Writes the parts of a backup, each with its digest."""
+    """Writes the parts of a backup and records their digests."""
 
     def __init__(self, archive: ZipFile) -> None:
         self._archive = archive
         self.digests: dict[str, str] = {}
 
     def lines(self, name: str, lines: Iterable[str]) -> int:
-        """A part of many lines, compressed; how many."""
+        """Write a compressed part from *lines*. Return the number of lines."""
         digest, count = hashlib.sha256(), 0
         with self._archive.open(name, "w", force_zip64=True) as file:
-            for count, line in enumerate(lines, start=1):  # noqa: B007 - what it is at the end
+            for count, line in enumerate(lines, start=1):  # noqa: B007 - used after the loop
                 data = line.encode() + b"\n"
                 digest.update(data)
                 file.write(data)
@@ -48,20 +49,21 @@ class Writer:
         return count
 
     def data(self, name: str, data: bytes) -> None:
-        """A part as it is."""
-        self._archive.writestr(name, data, ZIP_STORED)  # most are compressed already
+        """Write an uncompressed part."""
+        self._archive.writestr(name, data, ZIP_STORED)  # Most files are already compressed.
         self.digests[name] = "sha256:" + hashlib.sha256(data).hexdigest()
 
 
 @contextmanager
 def written(path: Path) -> Iterator[tuple[Writer, dict[str, Any]]]:
-    """A new backup at *path*, seen there once it is whole; what is put into the dictionary is its manifest.
+    """Create a backup at *path* atomically. Yield its writer and a manifest for the caller to fill in.
 
-    Only whoever runs this may read it. Of two at once to the same *path* the later stays. Raises `OSError`.
+    Only the current user can read the file. If two backups are written to the same *path* at once, the last
+    to finish wins. Raises `OSError`.
     """
-    # A name of its own: another backup may be on its way to the same place.
+    # Use a unique temporary name, because another backup may have the same target.
     handle, name = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name[:99]}.", suffix=".part")
-    draft = Path(name)
+    temp_path = Path(name)
     manifest: dict[str, Any] = {"format": FORMAT}
     try:
         with os.fdopen(handle, "wb") as file:
@@ -72,24 +74,24 @@ def written(path: Path) -> Iterator[tuple[Writer, dict[str, Any]]]:
                 archive.writestr(MANIFEST, json.dumps(manifest, ensure_ascii=False, indent=1))
             file.flush()
             os.fsync(file.fileno())
-        draft.replace(path)
-        folder = os.open(path.parent, os.O_RDONLY)
+        temp_path.replace(path)
+        folder_fd = os.open(path.parent, os.O_RDONLY)
         try:
-            os.fsync(folder)
+            os.fsync(folder_fd)
         finally:
-            os.close(folder)
+            os.close(folder_fd)
     finally:
-        draft.unlink(missing_ok=True)
+        temp_path.unlink(missing_ok=True)
 
 
 class Reader:
-    """A backup that was found whole."""
+    """Reads a backup whose digests have been verified."""
 
     def __init__(self, archive: ZipFile, manifest: Mapping[str, Any]) -> None:
         self._archive, self.manifest = archive, manifest
 
     def names(self, folder: str) -> list[str]:
-        """The parts whose name begins with *folder*, without it."""
+        """Return the names of the parts that start with *folder*, without that prefix."""
         return sorted(name.removeprefix(folder) for name in self.manifest["parts"] if name.startswith(folder))
 
     def data(self, name: str) -> bytes:
@@ -102,7 +104,10 @@ class Reader:
 
 @contextmanager
 def opened(path: Path) -> Iterator[Reader]:
-    """The backup at *path*, all of it read and compared with its manifest. Raises `BadBackup`, `OSError`."""
+    """Open the backup at *path* and verify every part against the manifest.
+
+    Raises `InvalidBackupError` or `OSError`.
+    """
     try:
         archive = ZipFile(path)
     except BadZipFile as error:
@@ -133,7 +138,7 @@ def _digest(archive: ZipFile, name: str) -> str | None:
                 digest.update(data)
     except (KeyError, BadZipFile, EOFError, OSError, ValueError):
         return None
-    except Exception as error:  # zlib.error is no subclass of any of these
+    except Exception as error:  # zlib.error is not a subclass of any of the above.
         if type(error).__module__ == "zlib":
             return None
         raise

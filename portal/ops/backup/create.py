@@ -1,8 +1,8 @@
-"""Everything of an installation into one file, while it runs.
+"""Back up a running installation to a single file.
 
-The order makes it whole: first a checkpoint is signed, so that all that was acknowledged until then is
-under a signature; then the database is read as it is at one moment; then come the files, each of which was
-there before the row that names it.
+The order of steps keeps the backup consistent. First a checkpoint is signed, which covers everything
+acknowledged so far. Then the database is read from one snapshot. The files are copied last; each was stored
+before the row that refers to it.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from portal.ops.backup.file_refs import named, registered
 
 @dataclass(frozen=True)
 class Written:
-    """What a backup holds. ``missing``: files that should be there, and are not or are damaged."""
+    """The contents of a backup. ``missing`` lists required files that were absent or damaged."""
 
     entries: int
     rows: int
@@ -36,9 +36,9 @@ class Written:
 
 
 def write(path: Path, act: Actor, *, house: Installation, passphrase: str | None = None) -> Written:
-    """Write the backup to *path*; the keys are in it only with a *passphrase*, which seals them.
+    """Write a backup to *path*. The keys are included, encrypted, only if *passphrase* is given.
 
-    Nothing is at *path* (or what was there before) unless all went well. Raises `Refused`, `OSError`.
+    *path* is left unchanged unless the backup succeeds. Raises `PortalError` or `OSError`.
     """
     checkpoint = db.run(log.sign_checkpoint, act, key=house.log_key)
     keys = None if passphrase is None else key_encryption.seal(_keys(house, checkpoint.text), passphrase)
@@ -51,12 +51,12 @@ def write(path: Path, act: Actor, *, house: Installation, passphrase: str | None
             name: writer.lines(f"tables/{name}.jsonl", dump.lines(connection, name)) - 1
             for name in dump.names(connection)
         }
-        must = registered(session)
-        kept = named(session, act, where=db.KEPT) & frozenset(house.files.digests())
-        missing = tuple(_files(writer, "files", house.files, kept | must))
-        passing = named(session, act, where=db.PASSING) & frozenset(house.passing.digests())
-        # One whose days are over may go meanwhile.
-        gone = frozenset(_files(writer, "passing", house.passing, passing))
+        required = registered(session)
+        stored = named(session, act, where=db.KEPT) & frozenset(house.files.digests())
+        missing = tuple(_files(writer, "files", house.files, stored | required))
+        temporary = named(session, act, where=db.PASSING) & frozenset(house.passing.digests())
+        # A temporary file may expire during the backup.
+        gone = frozenset(_files(writer, "passing", house.passing, temporary))
         if keys is not None:
             writer.data("keys", keys)
         salt = os.urandom(16)
@@ -73,18 +73,18 @@ def write(path: Path, act: Actor, *, house: Installation, passphrase: str | None
                 "fingerprint": key_encryption.fingerprint(house.settings.secret_key, salt),
             },
         }
-    files = len(kept | must) - len(missing) + len(passing - gone)
+    files = len(stored | required) - len(missing) + len(temporary - gone)
     return Written(entries, sum(rows.values()), files, missing)
 
 
 def _keys(house: Installation, checkpoint: str) -> dict[str, bytes]:
-    """The folder of the keys; what it remembers of the log is what the backup holds of it."""
-    found = {path.name: path.read_bytes() for path in house.settings.keys_dir.iterdir() if path.is_file()}
-    return found | {"checkpoint.last": checkpoint.encode(), "secret": house.settings.secret_key.encode()}
+    """Return the files of the key directory, with the backup's checkpoint as the last signed one."""
+    key_files = {path.name: path.read_bytes() for path in house.settings.keys_dir.iterdir() if path.is_file()}
+    return key_files | {"checkpoint.last": checkpoint.encode(), "secret": house.settings.secret_key.encode()}
 
 
 def _files(writer: Writer, folder: str, store: FileStore, digests: frozenset[str]) -> Iterator[str]:
-    """Write the files, one after the other; the digests of those that cannot be had."""
+    """Copy the files into the backup, and yield the digests of those that cannot be read."""
     for digest in sorted(digests):
         try:
             writer.data(f"{folder}/{digest.removeprefix('sha256:')}", store.get(digest))

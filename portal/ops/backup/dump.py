@@ -1,8 +1,8 @@
-"""The tables as text, the same from SQLite and PostgreSQL, and back into either.
+"""Dump and load database tables in a text format that is the same for SQLite and PostgreSQL.
 
-A table is lines of JSON: first the names of its columns, then a list of values for each row. Bytes are
-``{"b": base64}``, times are ISO 8601 in UTC. No model is asked, but the database itself: so a backup can be
-put back by a newer portal, which first makes the tables as they were then.
+A table is JSON Lines: the column names, then one list of values per row. Bytes are ``{"b": base64}`` and
+times are ISO 8601 in UTC. The schema is read from the database, not from the models, so a newer version can
+restore a backup by first migrating to the backup's revision.
 """
 
 from __future__ import annotations
@@ -20,36 +20,36 @@ import sqlalchemy as sa
 from portal.db import Database, take_your_time
 
 REVISION: Final = "alembic_version"
-"""The table of the migrations, which is not among them."""
+"""Alembic's version table, which is not dumped."""
 _BATCH: Final = 2_000
 
 
 @contextmanager
 def snapshot(database: Database) -> Iterator[sa.Connection]:
-    """A connection that sees the database as it is now, however long it reads and whoever writes."""
+    """Yield a connection with a consistent snapshot of the database, unaffected by later writes."""
     engine = database.read
     if not database.is_sqlite:
         engine = engine.execution_options(isolation_level="REPEATABLE READ")
     with engine.connect() as connection:
-        take_your_time(connection)  # nothing is asked while files are copied
-        connection.exec_driver_sql(f"SELECT count(*) FROM {REVISION}").scalar()  # noqa: S608 - from here on
+        take_your_time(connection)  # The transaction is idle while files are copied.
+        connection.exec_driver_sql(f"SELECT count(*) FROM {REVISION}").scalar()  # noqa: S608 - the first query pins the snapshot
         yield connection
 
 
 def names(connection: sa.Connection) -> list[str]:
-    """All tables but that of the migrations."""
+    """Return the names of all tables except Alembic's."""
     return sorted(set(sa.inspect(connection).get_table_names()) - {REVISION})
 
 
 def revision(connection: sa.Connection) -> str:
-    """The newest migration that was applied."""
-    return str(connection.exec_driver_sql(f"SELECT version_num FROM {REVISION}").scalar_one())  # noqa: S608 - our own
+    """Return the database's current migration revision."""
+    return str(connection.exec_driver_sql(f"SELECT version_num FROM {REVISION}").scalar_one())  # noqa: S608 - a constant table name
 
 
 def lines(connection: sa.Connection, table: str) -> Iterator[str]:
-    """The table as text, read a part at a time."""
+    """Yield the table as JSON lines, fetching rows in batches."""
     encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), default=_plain).encode
-    query = sa.text(f'SELECT * FROM "{table}"').execution_options(yield_per=_BATCH)  # noqa: S608 - our own
+    query = sa.text(f'SELECT * FROM "{table}"').execution_options(yield_per=_BATCH)  # noqa: S608 - the name comes from the schema
     rows = connection.execute(query)
     yield encode(list(rows.keys()))
     for row in rows:
@@ -67,22 +67,22 @@ def _plain(value: Any) -> Any:
 
 
 def filled(database: Database) -> list[str]:
-    """The tables that have rows."""
+    """Return the names of the tables that contain rows."""
     with database.read.connect() as connection:
         return [
             table
             for table in names(connection)
-            if connection.exec_driver_sql(f'SELECT 1 FROM "{table}" LIMIT 1').first()  # noqa: S608 - our own
+            if connection.exec_driver_sql(f'SELECT 1 FROM "{table}" LIMIT 1').first()  # noqa: S608 - the name comes from the schema
         ]
 
 
 @contextmanager
 def filling(database: Database) -> Iterator[sa.Connection]:
-    """One transaction for all tables, in any order: what rows refer to is checked at its end."""
+    """Yield a transaction in which tables can be loaded in any order. Foreign keys are checked at the end."""
     with database.write.connect() as connection:
         driver: Any = connection.connection.driver_connection
         if database.is_sqlite:
-            driver.execute("PRAGMA foreign_keys=OFF")  # which only works outside of a transaction
+            driver.execute("PRAGMA foreign_keys=OFF")  # Only effective outside a transaction.
         try:
             with connection.begin():
                 take_your_time(connection)
@@ -98,7 +98,7 @@ def filling(database: Database) -> Iterator[sa.Connection]:
 
 
 def _without_keys(connection: sa.Connection) -> list[tuple[str, str, str]]:
-    """Take the foreign keys away, which only the owner of the tables may; what they were."""
+    """Drop PostgreSQL's foreign keys and return their definitions. Requires ownership of the tables."""
     keys = connection.exec_driver_sql(
         "SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid) FROM pg_constraint "
         "WHERE contype = 'f' AND connamespace = current_schema()::regnamespace"
@@ -109,20 +109,20 @@ def _without_keys(connection: sa.Connection) -> list[tuple[str, str, str]]:
 
 
 def fill(connection: sa.Connection, table: str, text: Iterable[str]) -> int:
-    """Insert what `lines` gave; how many rows."""
-    given = iter(text)
-    columns = json.loads(next(given))
-    listed = ", ".join(f'"{column}"' for column in columns)
-    rows = (_values(line) for line in given)
+    """Insert the output of `dump_table` into *table*. Return the number of rows."""
+    source = iter(text)
+    columns = json.loads(next(source))
+    column_list = ", ".join(f'"{column}"' for column in columns)
+    rows = (_values(line) for line in source)
     driver: Any = connection.connection.driver_connection
     count = 0
     if connection.dialect.name == "sqlite":
-        places = ", ".join("?" * len(columns))
+        placeholders = ", ".join("?" * len(columns))
         while batch := list(islice(rows, _BATCH)):
-            driver.executemany(f'INSERT INTO "{table}" ({listed}) VALUES ({places})', batch)  # noqa: S608
+            driver.executemany(f'INSERT INTO "{table}" ({column_list}) VALUES ({placeholders})', batch)  # noqa: S608
             count += len(batch)
         return count
-    with driver.cursor() as cursor, cursor.copy(f'COPY "{table}" ({listed}) FROM STDIN') as copy:
+    with driver.cursor() as cursor, cursor.copy(f'COPY "{table}" ({column_list}) FROM STDIN') as copy:
         for row in rows:
             copy.write_row(row)
             count += 1
@@ -130,4 +130,4 @@ def fill(connection: sa.Connection, table: str, text: Iterable[str]) -> int:
 
 
 def _values(line: str) -> list[Any]:
-    return [b64decode(one["b"]) if isinstance(one, dict) else one for one in json.loads(line)]
+    return [b64decode(value["b"]) if isinstance(value, dict) else value for value in json.loads(line)]

@@ -1,4 +1,4 @@
-"""Which files are needed: those that rows name, found by how columns are marked (`portal.db.KEPT`)."""
+"""Find the stored files that database rows refer to, using column markers (`portal.db.KEPT`)."""
 
 from __future__ import annotations
 
@@ -18,43 +18,45 @@ from portal.lib.storage.store import FileStore
 
 _DIGEST: Final = re.compile(r"sha256:[0-9a-f]{64}")
 _FILE: Final = re.compile(r'"(?:file|sha256)"\s*:\s*"(sha256:[0-9a-f]{64})"')
-"""Where JSON names a file: a picture (`portal.lib.pdf.images.described`), an exhibit, a proof."""
+"""A file reference in JSON: an image, an exhibit or a proof."""
 
 
 def columns(where: Mapping[str, str]) -> Iterator[sa.Column[object]]:
-    """The columns marked so, `portal.db.KEPT` or `portal.db.PASSING`."""
+    """Yield the columns marked with *where*: `portal.db.KEPT` or `portal.db.PASSING`."""
     for table in db.Base.metadata.tables.values():
         yield from (column for column in table.columns if column.info == where)
 
 
 def named(session: Session, _act: Actor, *, where: Mapping[str, str]) -> frozenset[str]:
-    """The digests that these columns name; some of JSON are of a text and no file."""
+    """Return every digest in the columns marked with *where*. In JSON, some are of texts, not files."""
     return frozenset(_found(session, columns(where), _DIGEST))
 
 
 def registered(session: Session) -> frozenset[str]:
-    """The digests of files that have to be there: in columns of their own, or named in JSON."""
+    """Return the digests of the files that must exist, from digest columns and JSON file references."""
     in_json = (column for column in columns(db.KEPT) if isinstance(column.type, db.Json))
     return in_columns(session).union(_found(session, in_json, _FILE))
 
 
 def in_columns(session: Session) -> frozenset[str]:
-    """Those of `registered` that stand in columns of their own."""
-    own = (column for column in columns(db.KEPT) if not isinstance(column.type, db.Json))
-    return frozenset(_found(session, own, _DIGEST))
+    """Return the digests of the required files that are referenced by digest columns, not by JSON."""
+    digest_columns = (column for column in columns(db.KEPT) if not isinstance(column.type, db.Json))
+    return frozenset(_found(session, digest_columns, _DIGEST))
 
 
-def _found(session: Session, among: Iterable[sa.Column[object]], what: re.Pattern[str]) -> Iterator[str]:
-    for column in among:
+def _found(
+    session: Session, file_columns: Iterable[sa.Column[object]], pattern: re.Pattern[str]
+) -> Iterator[str]:
+    for column in file_columns:
         query = sa.select(sa.type_coerce(column, sa.Text)).where(column.is_not(None))
         for text in session.scalars(query.execution_options(yield_per=1_000)):
-            yield from what.findall(text)
+            yield from pattern.findall(text)
 
 
 def check(digests: Iterable[str], files: FileStore) -> list[tuple[bool, LazyMessage]]:
-    """What ``rensho doctor`` says after reading all of these files: each finding with whether it is good.
+    """Read and verify each file, for ``rensho doctor``. Return (is good, message) pairs.
 
-    Not within a transaction: it may take hours.
+    Call this outside a transaction, because it can take hours.
     """
     bad = []
     for digest in sorted(digests):

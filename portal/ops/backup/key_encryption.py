@@ -1,4 +1,4 @@
-"""The keys in a backup: sealed with a passphrase (scrypt, RFC 7914; ChaCha20-Poly1305, RFC 8439)."""
+"""Encrypt a backup's keys with a passphrase (scrypt, RFC 7914; ChaCha20-Poly1305, RFC 8439)."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 
 LEAST: Final = 12
-"""Characters of a passphrase."""
+"""The minimum length of a passphrase, in characters."""
 COST = 1 << 17
-"""Scrypt's N: opening takes a third of a second and 128 MB."""
+"""Scrypt's N. Deriving a key takes about a third of a second and 128 MB."""
 _SALT: Final = 16
 _NONCE: Final = 12
 _ABOUT: Final = b"rensho/backup/1 keys"
 
 
 def seal(files: Mapping[str, bytes], passphrase: str) -> bytes:
-    """*files* by name, as they can be opened with *passphrase* alone: salt, nonce, what is sealed."""
+    """Encrypt *files*, keyed by name, with *passphrase*. Return the salt, nonce and ciphertext."""
     if len(passphrase) < LEAST:
         raise PortalError(msg("The passphrase for the keys needs at least %(n)s characters.", n=LEAST))
     salt, nonce = os.urandom(_SALT), os.urandom(_NONCE)
@@ -34,7 +34,7 @@ def seal(files: Mapping[str, bytes], passphrase: str) -> bytes:
 
 
 def unseal(data: bytes, passphrase: str) -> dict[str, bytes]:
-    """What `seal` was given. Raises `PortalError` for another passphrase."""
+    """Decrypt the output of `encrypt_key_files`. Raises `PortalError` for a wrong passphrase."""
     salt, nonce, rest = data[:_SALT], data[_SALT : _SALT + _NONCE], data[_SALT + _NONCE :]
     try:
         plain = ChaCha20Poly1305(_key(passphrase, salt)).decrypt(nonce, rest, _ABOUT)
@@ -44,7 +44,7 @@ def unseal(data: bytes, passphrase: str) -> dict[str, bytes]:
 
 
 def fingerprint(secret: str, salt: bytes) -> str:
-    """By which two secrets can be compared, and nothing be found out about a long one."""
+    """Return a salted hash for comparing secrets, from which a long secret cannot be recovered."""
     return Scrypt(salt=salt, length=16, n=1 << 14, r=8, p=1).derive(secret.encode()).hex()
 
 

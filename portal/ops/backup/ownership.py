@@ -1,8 +1,9 @@
-"""Whose the files are: a copy of an installation must not clear away among those of the one it was made from.
+"""Track which installation owns a file store, so that a restored copy cannot delete the original's files.
 
-A copy that was put back with the same settings has the same bucket and the same log's key, but its database
-ends where the backup did. So each time a backup is put back, the log gets an entry, whose subject is the
-name of the new installation; one that never was put back goes by its log's first key.
+A copy restored with the same settings has the same bucket and log key, but its database lacks everything
+after the backup, so newer files would look like orphans. Every restore therefore appends a log entry whose
+subject is the new installation's id. An installation that was never restored is identified by its log's first
+key.
 """
 
 from __future__ import annotations
@@ -21,30 +22,31 @@ PUT_BACK: Final = "backup:installation:restored"
 
 
 def installation(session: Session, act: Actor, *, house: Installation) -> str:
-    """The name of this installation, the same on all its nodes."""
-    put_back = log.entries(session, act, kind=PUT_BACK, limit=1)
-    return put_back[0].subject if put_back else house.log_key.first.vkey
+    """Return the installation's id, which is the same on all of its nodes."""
+    restores = log.entries(session, act, kind=PUT_BACK, limit=1)
+    return restores[0].subject if restores else house.log_key.first.vkey
 
 
 def may_sweep(act: Actor, *, house: Installation) -> bool:
-    """Whether this installation is the one that clears away among its files. Raises `OutOfReach`."""
+    """Return True if this installation owns its file stores and may delete orphans. Raises `OutOfReach`."""
     name = db.read(installation, act, house=house)
-    own = [store.is_swept_by(name) for store in (house.files, house.passing)]  # both get their mark
-    return all(own)
+    # A list, not a generator: both stores must get their owner mark.
+    owned = [store.is_swept_by(name) for store in (house.files, house.passing)]
+    return all(owned)
 
 
 def has_files(house: Installation) -> bool:
-    """Whether there is anything yet where the files are."""
+    """Return True if either file store contains anything."""
     return any(next(store.place.names(), None) for store in (house.files, house.passing))
 
 
 def begin(act: Actor, *, house: Installation, made_at: str, others: bool) -> bool:
-    """Give the installation that was just put back a name of its own; whether it may sweep.
+    """Give a newly restored installation its own id. Return True if it owns the file stores.
 
-    *others*: there were files already. Those are left to the installation that the backup is of, until
-    somebody who knows that it is gone takes its mark away.
+    *others* means that the stores already contained files. They then stay with the original installation,
+    until an operator who knows that it is gone removes its owner mark.
     """
     if others:
-        may_sweep(act, house=house)  # still under the name of that one
+        may_sweep(act, house=house)  # Mark the stores while the id is still the original's.
     db.run(log.append, act, PUT_BACK, new_id(), {"made_at": made_at})
     return may_sweep(act, house=house)

@@ -1,4 +1,4 @@
-"""A backup put back into an empty installation, and checked before anybody works with it."""
+"""Restore a backup into an empty installation, and verify it before use."""
 
 from __future__ import annotations
 
@@ -27,9 +27,10 @@ from portal.ops.backup.file_refs import in_columns, registered
 
 @dataclass(frozen=True)
 class Restored:
-    """What there is again, as it was at ``made_at``. ``missing``: files that the backup did not have.
+    """The result of a restore, to the state at ``made_at``.
 
-    ``may_sweep``: whether the files are this installation's own (`portal.ops.backup.ownership`).
+    ``missing`` lists the files that the backup lacked. ``may_sweep`` is True if this installation owns its
+    file stores (`portal.ops.backup.ownership`).
     """
 
     made_at: datetime
@@ -41,7 +42,7 @@ class Restored:
 
 
 class Unsound(PortalError):
-    """What was put back does not hold together; it was taken away again."""
+    """The restored data failed verification, and the database was emptied again."""
 
     def __init__(self, problems: list[LazyMessage]) -> None:
         self.problems = problems
@@ -51,10 +52,10 @@ class Unsound(PortalError):
 def restore(
     path: Path, act: Actor, *, house: Installation, passphrase: str | None = None, newest: str | None = None
 ) -> Restored:
-    """Put the backup at *path* into this installation, whose database must be empty.
+    """Restore the backup at *path* into this installation, whose database must be empty.
 
-    *passphrase* opens the backup's keys, where this installation does not have them. *newest* is a
-    checkpoint of the log that somebody kept: an older database is refused. Raises `PortalError`, `OSError`.
+    *passphrase* decrypts the backup's keys if this installation does not have them. *newest* is a log
+    checkpoint that was saved elsewhere; an older backup is rejected. Raises `PortalError` or `OSError`.
     """
     database = db.current()
     if full := dump.filled(database):
@@ -89,21 +90,23 @@ def restore(
         )
 
 
-# --- keys -----------------------------------------------------------------------------------------
+# --- Keys ---
 
 
 def _with_keys(house: Installation, backup: Reader, passphrase: str | None) -> Installation:
-    """The house with the keys that the backup's log was signed with: those here, or those of the backup."""
-    if backup.manifest["log"]["key"] in {one.vkey for one in house.log_key.verifiers}:
+    """Return the installation with the keys that signed the backup's log: its own, or the backup's."""
+    if backup.manifest["log"]["key"] in {verifier.vkey for verifier in house.log_key.verifiers}:
         _refuse_another_secret(house.settings.secrets, backup)
         return house
     return _reopened(house, backup, passphrase)
 
 
-def _refuse_another_secret(here: Iterable[str], backup: Reader) -> None:
+def _refuse_another_secret(local_secrets: Iterable[str], backup: Reader) -> None:
     secret = backup.manifest["secret"]
     salt = bytes.fromhex(secret["salt"])
-    if secret["fingerprint"] not in {key_encryption.fingerprint(one, salt) for one in here}:
+    if secret["fingerprint"] not in {
+        key_encryption.fingerprint(candidate, salt) for candidate in local_secrets
+    }:
         raise PortalError(
             msg(
                 "The backup was made with another secret than this installation has: second factors cannot "
@@ -129,21 +132,22 @@ def _reopened(house: Installation, backup: Reader, passphrase: str | None) -> In
     if passphrase is None:
         raise PortalError(msg("The backup holds the keys too; give their passphrase with --keys."))
     keys = key_encryption.unseal(backup.data("keys"), passphrase)
-    own = _text(folder / "secret") == house.settings.secret_key  # made here, not set from outside
-    secret = keys["secret"].decode() if own else house.settings.secret_key
+    # The secret was generated here, not configured.
+    is_generated = _text(folder / "secret") == house.settings.secret_key
+    secret = keys["secret"].decode() if is_generated else house.settings.secret_key
     _refuse_another_secret((secret,), backup)
-    for made_here in ("seal.p12", "seal.pem"):  # with the secret of this folder, which goes too
-        (folder / made_here).unlink(missing_ok=True)
-    # Cut off in between, this can be begun anew: the log's key comes last, and what it signed after it.
-    for name in sorted(keys, key=lambda one: (one == "checkpoint.last", one == "log.seed")):
+    for seal_file in ("seal.p12", "seal.pem"):  # These depend on the local secret, which is replaced too.
+        (folder / seal_file).unlink(missing_ok=True)
+    # Write the log key and then its checkpoint last, so that an interrupted restore can be retried.
+    for name in sorted(keys, key=lambda file_name: (file_name == "checkpoint.last", file_name == "log.seed")):
         _write(folder / Path(name).name, keys[name])
     try:
-        found = open_house(replace(house.settings, secret_key=secret))
+        installation = open_house(replace(house.settings, secret_key=secret))
     except (NoteError, BadSealKey) as error:
         raise PortalError(error.sentence) from error
-    if found.log_key.vkey != backup.manifest["log"]["key"]:
+    if installation.log_key.vkey != backup.manifest["log"]["key"]:
         raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part="keys"))
-    return found
+    return installation
 
 
 def _text(path: Path) -> str | None:
@@ -159,15 +163,15 @@ def _write(path: Path, data: bytes) -> None:
 
 
 def _refuse_an_older_log(house: Installation, manifest: Mapping[str, Any], newest: str | None) -> None:
-    """Refuse before anything is written what could never be signed on: `portal.audit.log.Inconsistent`."""
+    """Raise `log.Inconsistent` if the backup is older than a signed checkpoint, before restoring any data."""
     key = house.log_key
     try:
         last = key.last()
         if newest is not None:
-            given = open_checkpoint(newest, *key.verifiers)
-            if last is None or given.size > last.size:
-                key.remember(newest)  # from now on, whatever is put back
-                last = given
+            checkpoint = open_checkpoint(newest, *key.verifiers)
+            if last is None or checkpoint.size > last.size:
+                key.remember(newest)  # Also applies to any later restore.
+                last = checkpoint
     except NoteError as error:
         raise PortalError(error.sentence) from error
     entries = manifest["log"]["entries"]
@@ -183,7 +187,7 @@ def _refuse_an_older_log(house: Installation, manifest: Mapping[str, Any], newes
         )
 
 
-# --- files and tables -----------------------------------------------------------------------------
+# --- Files and tables ---
 
 
 def _files(house: Installation, backup: Reader, folder: str) -> Iterator[str]:
@@ -193,14 +197,14 @@ def _files(house: Installation, backup: Reader, folder: str) -> Iterator[str]:
         digest = store.put(data)
         if digest != f"sha256:{name}":
             raise BadBackup(msg("The backup is damaged: %(part)s is not what was written.", part=name))
-        if not store.sound(digest):  # one of the same size was there already, and is taken to be it
+        if not store.sound(digest):  # An existing file of the same size was not overwritten, and is corrupt.
             store.remove(digest)
             store.put(data)
         yield digest
 
 
 def _fill(database: db.Database, backup: Reader) -> None:
-    """The tables as they were when the backup was made, filled, and brought to what they are now."""
+    """Migrate to the backup's revision, load the tables, then migrate to the latest revision."""
     revision = backup.manifest["revision"]
     if not db.is_known(revision):
         raise PortalError(msg("The backup is of a newer portal (%(format)s); use that.", format=revision))
@@ -216,7 +220,7 @@ def _fill(database: db.Database, backup: Reader) -> None:
 def _problems(
     session: Session, act: Actor, *, house: Installation, manifest: Mapping[str, Any], files: frozenset[str]
 ) -> list[LazyMessage]:
-    """What is wrong with the log, the register of letters, or the files that rows name."""
+    """Return the integrity problems of the log, the register of letters and the referenced files."""
     problems = list(integrity.check(session, house.log_key).problems)
     if log.root(session).hex() != manifest["log"]["root"]:
         problems.append(msg("The log has another root than when the backup was made."))

@@ -1,8 +1,8 @@
-"""What browsers report that a page's security policy kept from happening (CSP 3 §5, Reporting API).
+"""Parse and sanitize Content Security Policy violation reports (CSP 3 §5, Reporting API).
 
-Anybody can send such a report, and a true one quotes from somebody's screen: the page's address with what was
-filled in, a piece of a script, the browser. So nothing is passed on as it came: a page becomes its route,
-another site its name, a rule one that we know. Pure, but for the memory of what was told already.
+Anyone can send a report, and a genuine one contains private data: the page's full URL, a script sample, the
+user agent. Nothing is therefore passed on verbatim: a page is reduced to its route, another site to its host
+name, and a directive to a known one.
 """
 
 from __future__ import annotations
@@ -17,26 +17,26 @@ from typing import Any, Final
 from urllib.parse import SplitResult, urlsplit
 
 MOST_BYTES: Final = 16 * 1024
-"""Of one request."""
+"""The size limit of one request."""
 _MOST_REPORTS: Final = 20
-"""In one request; browsers send a few at once."""
+"""The limit per request; browsers send a few reports at once."""
 _DIRECTIVE: Final = re.compile(
     r"(default|script|style|img|font|connect|media|object|frame|child|worker|manifest)-src(-elem|-attr)?"
     r"|form-action|base-uri|frame-ancestors"
 )
 _WORDS: Final = frozenset({"inline", "eval", "wasm-eval", "data", "blob", "self"})
-"""What browsers say where there is no address."""
+"""The keywords that browsers report in place of a URL."""
 _HOST: Final = re.compile(r"[a-z0-9.-]{1,80}")
 _SCRIPT: Final = re.compile(r"/static/[\w./-]{1,80}", re.ASCII)
 
 
 @dataclass(frozen=True)
 class Violation:
-    """One report.
+    """A sanitized violation report.
 
-    ``directive`` is the rule that was broken, or ``other``; ``kept_out`` what was not let in: one of the
-    browser's words, the name of a site, ``extension`` (a program of the browser's own) or ``other``;
-    ``page`` a route; ``script`` the file of ours that asked for it, below ``/static/``, or None.
+    ``directive`` is the violated directive or ``other``. ``kept_out`` is what was blocked: a browser keyword,
+    a host name, ``extension`` (a browser extension) or ``other``. ``page`` is a route. ``script`` is the file
+    under ``/static/`` that caused the violation, or None.
     """
 
     directive: str
@@ -46,15 +46,15 @@ class Violation:
 
 
 def read(data: bytes, host: str, route: Callable[[str], str]) -> Iterator[Violation]:
-    """The reports in a request's body, in either of the two forms that browsers send; none in anything else.
+    """Yield the reports in a request body, in either format that browsers send. Ignore invalid input.
 
-    *host* is our own name with its port, *route* gives the route of a path of ours. Raises nothing.
+    *host* is the portal's host and port. *route* maps a local path to its route.
     """
     try:
-        found = json.loads(data)
+        payload = json.loads(data)
     except (ValueError, RecursionError):
         return
-    for body in _bodies(found):
+    for body in _bodies(payload):
         directive = _text(body, "effectiveDirective", "effective-directive", "violated-directive").split(" ")[
             0
         ]
@@ -70,12 +70,16 @@ def read(data: bytes, host: str, route: Callable[[str], str]) -> Iterator[Violat
         )
 
 
-def _bodies(found: Any) -> Iterator[Mapping[str, Any]]:
-    if isinstance(found, dict):  # application/csp-report: CSP 2, which Firefox and Safari send
-        found = [{"type": "csp-violation", "body": found.get("csp-report")}]
-    for one in found[:_MOST_REPORTS] if isinstance(found, list) else ():
-        if isinstance(one, dict) and one.get("type") == "csp-violation" and isinstance(one.get("body"), dict):
-            yield one["body"]
+def _bodies(payload: Any) -> Iterator[Mapping[str, Any]]:
+    if isinstance(payload, dict):  # application/csp-report (CSP 2), sent by Firefox and Safari.
+        payload = [{"type": "csp-violation", "body": payload.get("csp-report")}]
+    for report in payload[:_MOST_REPORTS] if isinstance(payload, list) else ():
+        if (
+            isinstance(report, dict)
+            and report.get("type") == "csp-violation"
+            and isinstance(report.get("body"), dict)
+        ):
+            yield report["body"]
 
 
 def _text(body: Mapping[str, Any], *names: str) -> str:
@@ -85,30 +89,30 @@ def _text(body: Mapping[str, Any], *names: str) -> str:
 def _address(body: Mapping[str, Any], *names: str) -> SplitResult:
     try:
         return urlsplit(_text(body, *names))
-    except ValueError:  # brackets that hold no IPv6 address
+    except ValueError:  # Brackets that contain no IPv6 address.
         return urlsplit("")
 
 
-def _is_extension(address: SplitResult) -> bool:
-    return address.scheme.endswith("-extension")
+def _is_extension(url: SplitResult) -> bool:
+    return url.scheme.endswith("-extension")
 
 
 def _kept_out(body: Mapping[str, Any]) -> str:
-    address = _address(body, "blockedURL", "blocked-uri")
-    word = address.scheme or address.path
-    if word in _WORDS:
-        return word
-    if _is_extension(address):
+    url = _address(body, "blockedURL", "blocked-uri")
+    keyword = url.scheme or url.path
+    if keyword in _WORDS:
+        return keyword
+    if _is_extension(url):
         return "extension"
     try:
-        host = address.hostname or ""
+        host = url.hostname or ""
     except ValueError:
         host = ""
     return host if _HOST.fullmatch(host) else "other"
 
 
 class Told:
-    """Which violations were written down lately: each once an hour, and so many different ones at most."""
+    """Limits logging to each violation once an hour, and to `MOST` distinct violations per hour."""
 
     MOST: Final = 50
     AGAIN: Final = timedelta(hours=1)
@@ -119,7 +123,7 @@ class Told:
         self._lock = threading.Lock()
 
     def is_new(self, violation: Violation, at: datetime) -> bool:
-        """Whether to write *violation* down at *at*; from then on it has been."""
+        """Return True if *violation* should be logged at *at*, and record it as logged."""
         with self._lock:
             if self._since is None or at - self._since >= self.AGAIN:
                 self._since, self._told = at, set()

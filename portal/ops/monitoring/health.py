@@ -1,7 +1,7 @@
-"""Whether this installation can work now: one list of checks, asked by ``/readyz`` and by ``rensho doctor``.
+"""Health checks, shared by ``/readyz`` and ``rensho doctor``.
 
-Each takes milliseconds, whatever the installation holds. What reads everything there is (the whole log,
-every registered file) is asked by ``doctor`` alone, in `portal.letters.verification.service` and
+Each check takes milliseconds regardless of the amount of data. Checks that read everything (the whole log,
+every registered file) are run only by ``doctor``; see `portal.letters.verification.service` and
 `portal.ops.backup.file_refs`.
 """
 
@@ -27,18 +27,18 @@ from portal.lib.storage.backend import OutOfReach
 from portal.signoffs import metrics as votes
 
 PATIENCE: Final = 3.0
-"""Seconds after which whoever asks `Readiness` is answered, whatever has not come by then."""
+"""The number of seconds after which `ReadinessProbe` responds, even if checks are unfinished."""
 KEEP: Final = 2.0
-"""Seconds for which an answer is given again: however many ask, the checks run every two seconds at most."""
+"""The number of seconds for which results are cached, which limits how often the checks run."""
 GIVEN_UP: Final = 30.0
-"""Seconds after which checks that hang are left to themselves, and others begun."""
+"""The number of seconds after which a hanging run is abandoned and a new one is started."""
 CLOCK: Final = timedelta(minutes=1)
-"""By how much clocks may differ: more, and codes from an authenticator app are refused (RFC 6238 §5.2)."""
+"""The allowed clock skew. Beyond it, authenticator codes are rejected (RFC 6238 §5.2)."""
 
 
 @dataclass(frozen=True)
 class Finding:
-    """What one check found: its name, which strangers may read, and a sentence for who keeps the server."""
+    """The result of a check. The name is public; the message is for the operator."""
 
     name: str
     good: bool
@@ -47,20 +47,20 @@ class Finding:
 
 @dataclass(frozen=True)
 class Check:
-    """One question; ``ask`` answers what is wrong, or None, and ``well`` is said where nothing is."""
+    """A health check. ``ask`` returns the problem or None; ``well`` is the message on success."""
 
     name: str
     ask: Callable[[Installation, Actor], LazyMessage | None]
     well: LazyMessage
 
     def find(self, house: Installation, at: datetime) -> Finding:
-        """The finding at *at* (UTC). Whatever goes wrong in asking is one, told without its details."""
+        """Run the check as of *at* (UTC). An unexpected exception is a failure, reported without details."""
         try:
             problem = self.ask(house, system_actor(at))
         except (PortalError, OutOfReach) as error:
             problem = error.sentence
-        except Exception as error:  # noqa: BLE001 - a check that breaks has found something
-            # The error's own text may hold what stands in the database, or the password of its address.
+        except Exception as error:  # noqa: BLE001 - a check that crashes has failed
+            # The exception's message may contain stored data, or the password in the database URL.
             kind = type(error).__name__
             problem = msg("The check “%(name)s” could not be made (%(reason)s).", name=self.name, reason=kind)
         return Finding(self.name, problem is None, problem or self.well)
@@ -80,14 +80,14 @@ def _migrations(_house: Installation, _act: Actor) -> LazyMessage | None:
 
 
 def _files(house: Installation, _act: Actor) -> LazyMessage | None:
-    """Something is stored, read back and taken away again, unlike all else that is there."""
+    """Store, read back and delete a file with unique content."""
     data = f"rensho: can this be kept? {new_id()}\n".encode()
     digest = house.files.put(data)
     try:
-        kept = house.files.get(digest)
+        stored = house.files.get(digest)
     finally:
         house.files.remove(digest)
-    return None if kept == data else msg("The file store does not give back what it was given.")
+    return None if stored == data else msg("The file store does not give back what it was given.")
 
 
 def _seal(house: Installation, act: Actor) -> LazyMessage | None:
@@ -101,14 +101,14 @@ def _seal(house: Installation, act: Actor) -> LazyMessage | None:
 
 
 def _clock(_house: Installation, act: Actor) -> LazyMessage | None:
-    """Compared with the database's clock, if that is another one, and with the time of the last entry."""
+    """Compare this machine's clock with the database server's, if any, and with the latest log entry."""
 
     def times(session: Session, act: Actor) -> tuple[datetime | None, datetime | None]:
         last = log.open_entries(session, act, limit=1)
         return db.clock(session), last[0].at if last else None
 
-    there, last = db.read(times, act)
-    if there is not None and abs(there - act.at) > CLOCK:
+    database_time, last = db.read(times, act)
+    if database_time is not None and abs(database_time - act.at) > CLOCK:
         return msg("The clocks of this machine and of the database differ by more than a minute.")
     if last is not None and last - act.at > CLOCK:
         return msg("This machine’s clock is behind the last entry of the log by more than a minute.")
@@ -127,17 +127,17 @@ CHECKS: Final = (
     Check("clock", _clock, msg("The clock agrees with the database and the log.")),
     Check("log", _log, msg("The log continues what was signed last.")),
 )
-"""In this order: where an early one fails, later ones often fail for the same reason."""
+"""The checks in dependency order: when one fails, later ones often fail for the same reason."""
 
 
 def findings(house: Installation, at: datetime) -> Iterator[Finding]:
-    """What each of `CHECKS` finds at *at* (UTC), one after the other."""
+    """Run each of `HEALTH_CHECKS` as of *at* (UTC) and yield its result."""
     for check in CHECKS:
         yield check.find(house, at)
 
 
 class _Round:
-    """The checks made once, in a thread of their own, because a database that is gone may never answer."""
+    """One run of all checks. It has its own thread, because an unreachable database may block forever."""
 
     def __init__(self, house: Installation) -> None:
         self.begun = time.monotonic()
@@ -147,8 +147,8 @@ class _Round:
 
     def _ask(self, house: Installation) -> None:
         try:
-            for finding in findings(house, datetime.now(UTC)):
-                self.found[finding.name] = finding.good
+            for result in findings(house, datetime.now(UTC)):
+                self.found[result.name] = result.good
         finally:
             self.over.set()
 
@@ -158,7 +158,7 @@ class _Round:
 
 
 class Readiness:
-    """Answers whether this process can work, in bounded time and at a bounded cost."""
+    """Reports whether this process is ready, with a timeout and a result cache."""
 
     def __init__(self, house: Installation) -> None:
         self._house = house
@@ -166,11 +166,11 @@ class Readiness:
         self._round: _Round | None = None
 
     def answer(self) -> Mapping[str, bool]:
-        """Each check's name and whether it is good, within `PATIENCE`; what has not answered is not."""
+        """Return each check's result by name, within `READINESS_TIMEOUT`. An unfinished check fails."""
         with self._lock:
             last = self._round
             if last is None or last.age > (KEEP if last.over.is_set() else GIVEN_UP):
                 last = self._round = _Round(self._house)
         last.over.wait(max(0.0, PATIENCE - last.age))
-        found = dict(last.found)
-        return {check.name: found.get(check.name, False) for check in CHECKS}
+        results = dict(last.found)
+        return {check.name: results.get(check.name, False) for check in CHECKS}

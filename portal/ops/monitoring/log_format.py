@@ -1,8 +1,9 @@
-"""What a process writes to standard error: lines for people, or JSON for a program that collects them.
+"""Log formatters for standard error: readable lines, or JSON for a log collector.
 
-Neither holds personal data or secrets (docs/security/logging.md). What this program logs on purpose comes
-as ``facts``. All other text may quote from anything: of errors only kind and place are written, of other
-libraries' lines only the words before they are filled in, and addresses and tokens are taken out of all.
+Neither format contains personal data or secrets (docs/security/logging.md). The application logs structured
+data as ``facts``. Any other text could contain anything, so exceptions are reduced to their type and
+location, and other libraries' messages to their format string. Email addresses, IP addresses, query strings
+and tokens are redacted from what remains.
 """
 
 from __future__ import annotations
@@ -21,50 +22,50 @@ from portal.config import ROOT, Settings
 from portal.core.correlation import cause
 
 FRAMES: Final = 12
-"""Places told of an error, the innermost ones."""
+"""The number of innermost stack frames logged for an exception."""
 _ABOUT_CODE: Final = (AttributeError, ImportError, NameError, TypeError)
-"""Errors whose text names what stands in the program and not what it works on."""
+"""Exceptions whose message refers to the code rather than to data."""
 _PRIVATE: Final = re.compile(
-    r"[^\s<>;,=:'\"]+@[^\s<>;,'\"]+"  # addresses of mail
-    r"|(?<=\?)[^\s'\"]+"  # what follows the path of an address
-    r"|\b\d{1,3}(?:\.\d{1,3}){3}\b"  # of a network, IPv4
-    r"|(?<![\w:])[0-9a-fA-F]{0,4}(?::[0-9a-fA-F]{0,4}){3,7}(?![\w:])"  # and IPv6
-    r"|(?<![\w-])(?=[\w-]*[G-Zg-z_-])[\w-]{33,}"  # tokens; an id has 32 digits and is none
+    r"[^\s<>;,=:'\"]+@[^\s<>;,'\"]+"  # email addresses
+    r"|(?<=\?)[^\s'\"]+"  # query strings
+    r"|\b\d{1,3}(?:\.\d{1,3}){3}\b"  # IPv4 addresses
+    r"|(?<![\w:])[0-9a-fA-F]{0,4}(?::[0-9a-fA-F]{0,4}){3,7}(?![\w:])"  # IPv6 addresses
+    r"|(?<![\w-])(?=[\w-]*[G-Zg-z_-])[\w-]{33,}"  # tokens, but not 32-digit ids
 )
 
 
 def without_private(text: str) -> str:
-    """*text* in one line, with … for whatever looks like an address or a token."""
+    """Collapse *text* to one line, replacing anything that looks like an address or token with "…"."""
     return _PRIVATE.sub("…", " ".join(text.split()))
 
 
 class _Safe(logging.Formatter):
-    """What of a record may be written, as a flat mapping."""
+    """Base formatter that reduces a record to a flat mapping of the fields that are safe to log."""
 
     def facts(self, record: logging.LogRecord) -> Mapping[str, Any]:
-        given: Mapping[str, Any] | None = getattr(record, "facts", None)
-        told: dict[str, Any] = {"at": _time(record), "level": record.levelname.lower()}
-        if given is not None:
-            told |= given
+        extra: Mapping[str, Any] | None = getattr(record, "facts", None)
+        fields: dict[str, Any] = {"at": _time(record), "level": record.levelname.lower()}
+        if extra is not None:
+            fields |= extra
         else:
-            ours = record.name.partition(".")[0] in {"portal", "gunicorn"}
-            told |= {"event": "note", "from": record.name}
-            told["text"] = without_private(record.getMessage() if ours else str(record.msg))
-        told.setdefault("request", cause())
+            is_own_logger = record.name.partition(".")[0] in {"portal", "gunicorn"}
+            fields |= {"event": "note", "from": record.name}
+            fields["text"] = without_private(record.getMessage() if is_own_logger else str(record.msg))
+        fields.setdefault("request", cause())
         if record.exc_info and record.exc_info[1] is not None:
-            told |= _error(record.exc_info[1], record.exc_info[2])
-        return {key: value for key, value in told.items() if value is not None}
+            fields |= _error(record.exc_info[1], record.exc_info[2])
+        return {key: value for key, value in fields.items() if value is not None}
 
 
 class Json(_Safe):
-    """One JSON object a line, in ASCII, so that nothing in it can begin a line of its own."""
+    """Formats one JSON object per line. The output is ASCII, so that no value can inject a line break."""
 
     def format(self, record: logging.LogRecord) -> str:
         return json.dumps(self.facts(record), default=str)
 
 
 class Plain(_Safe):
-    """The same for people: time, what it is, then name=value."""
+    """Formats a readable line: time, level, event and name=value pairs."""
 
     def format(self, record: logging.LogRecord) -> str:
         facts = dict(self.facts(record))
@@ -84,26 +85,27 @@ def _time(record: logging.LogRecord) -> str:
 
 
 def _error(error: BaseException, trace: TracebackType | None) -> dict[str, Any]:
-    """The kind of an error and where it came up; its text only where that is about the program."""
-    told: dict[str, Any] = {"error": type(error).__name__}
+    """Return an exception's type and location, and its message only if that refers to the code."""
+    fields: dict[str, Any] = {"error": type(error).__name__}
     if isinstance(error, _ABOUT_CODE):
-        told["text"] = without_private(str(error))
-    told["where"] = [
+        fields["text"] = without_private(str(error))
+    fields["where"] = [
         f"{_file(frame.filename)}:{frame.lineno} {frame.name}"
         for frame in traceback.extract_tb(trace)[-FRAMES:]
     ]
-    return told
+    return fields
 
 
 def _file(path: str) -> str:
-    """A file of the program without the folder it stands in."""
+    """Return a source path relative to the project root or to site-packages."""
     return path.removeprefix(f"{ROOT}/").rpartition("/site-packages/")[2]
 
 
 def begin(settings: Settings) -> None:
-    """Have this process write its log as the settings say. Called where a process begins, not by tests.
+    """Configure this process's logging from the settings. Called at process start, but not by tests.
 
-    On one's own machine, with nothing set, all stays as Python does it: errors are told in full there.
+    In local development with the default setting, Python's own logging is left alone, so errors appear in
+    full.
     """
     if settings.log == "warnings" and settings.local:
         return
@@ -112,5 +114,7 @@ def begin(settings: Settings) -> None:
     handler.setFormatter(formatter)
     logging.getLogger().handlers[:] = [handler]
     logging.getLogger("portal").setLevel(logging.WARNING if settings.log == "warnings" else logging.INFO)
-    for own in logging.getLogger("gunicorn.error").handlers:  # it tells of bad requests, with their address
-        own.setFormatter(formatter)
+    for gunicorn_handler in logging.getLogger(
+        "gunicorn.error"
+    ).handlers:  # Gunicorn logs bad requests with their address.
+        gunicorn_handler.setFormatter(formatter)

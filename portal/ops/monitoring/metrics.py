@@ -1,8 +1,8 @@
-"""What Prometheus is told: what this machine's processes did, and how things stand in the database.
+"""Prometheus metrics: the activity of this machine's processes and the state of the database.
 
-Requests and use cases are counted by each process in files of its own, and added up by whichever process is
-asked (the library's multiprocess mode). Everything else is read from the database when it is asked for: it is
-the same on every node, and no restart loses it. No label says who: neither person nor company nor letter.
+Each process counts requests and use cases in its own files, and the process that is scraped sums them (the
+client library's multiprocess mode). All other metrics are read from the database on each scrape, so they are
+the same on every node and survive restarts. No label identifies a person, company or letter.
 """
 
 from __future__ import annotations
@@ -35,13 +35,13 @@ _SEALING: Final = (1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 3600.0)
 
 
 class Measures:
-    """Counts for this process, in *folder*, which all processes of this machine share."""
+    """The metrics of this process, stored in *folder*, which all processes on the machine share."""
 
     def __init__(self, folder: Path) -> None:
         self._in_use = _begin(folder)
         self._folder = folder
-        os.environ["PROMETHEUS_MULTIPROC_DIR"] = str(folder)  # where the library looks
-        values.ValueClass = values.MultiProcessValue()  # type: ignore[no-untyped-call]  # has no types
+        os.environ["PROMETHEUS_MULTIPROC_DIR"] = str(folder)  # Read by prometheus_client.
+        values.ValueClass = values.MultiProcessValue()  # type: ignore[no-untyped-call]  # prometheus_client does not annotate this
         self._requests = Histogram(
             "rensho_request_seconds",
             "Time until the answer began to be sent.",
@@ -63,43 +63,44 @@ class Measures:
         )
 
     def request(self, method: str, route: str, status: int, seconds: float) -> None:
-        """Count one request."""
+        """Record one request and its duration."""
         self._requests.labels(method, route, str(status)).observe(seconds)
 
     def use_case(self, use_case: Callable[..., Any], outcome: str) -> None:
-        """Count one use case (as `portal.db.watch` tells it)."""
+        """Count one use case, as reported by `portal.db.watch`."""
         self._use_cases.labels(name_of(use_case), outcome).inc()
 
     def violation(self, rule: str) -> None:
-        """Count one report of a browser (`portal.ops.monitoring.csp_reports`)."""
+        """Count one CSP violation report (`portal.ops.monitoring.csp_reports`)."""
         self._violations.labels(rule).inc()
 
     def written(self, checks: Mapping[str, bool]) -> bytes:
-        """All figures in Prometheus' text format; of the database only if *checks* say that it answers."""
+        """Render the metrics in Prometheus' text format, omitting the database's if its *checks* fail."""
         registry = CollectorRegistry()
-        MultiProcessCollector(registry, str(self._folder))  # type: ignore[no-untyped-call]  # has no types
+        MultiProcessCollector(registry, str(self._folder))  # type: ignore[no-untyped-call]  # prometheus_client does not annotate this
         registry.register(_Stored(checks))
         return generate_latest(registry)
 
 
 def _begin(folder: Path) -> Any:
-    """Hold *folder* as long as this process lives; its files go when nobody holds it.
+    """Take a shared lock on *folder* for the life of the process. Clear it if no other process holds one.
 
-    Those of a process that has ended still count, or the sums would fall and look like a new beginning.
+    While any process is alive, the files of ended ones are kept: otherwise the totals would fall and look
+    like a counter reset.
     """
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
     if folder.is_symlink() or folder.stat().st_uid != os.getuid():
         raise PermissionError(f"{folder} belongs to somebody else")
-    held = (folder / "in-use").open("w")
+    lock_file = (folder / "in-use").open("w")
     try:
-        fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         pass
     else:
         for old in folder.glob("*.db"):
             old.unlink(missing_ok=True)
-    fcntl.flock(held, fcntl.LOCK_SH)
-    return held
+    fcntl.flock(lock_file, fcntl.LOCK_SH)
+    return lock_file
 
 
 def name_of(use_case: Callable[..., Any]) -> str:
@@ -114,50 +115,50 @@ def name_of(use_case: Callable[..., Any]) -> str:
 
 
 class _Stored(Collector):
-    """The figures that are in the database."""
+    """Collects the health checks and the metrics that are read from the database."""
 
     def __init__(self, checks: Mapping[str, bool]) -> None:
         self._checks = checks
 
     def collect(self) -> Iterator[Metric]:
-        """Asked once each time that the figures are fetched."""
-        well = GaugeMetricFamily("rensho_check", "1 where a check of /readyz is well.", labels=["check"])
+        """Yield the metrics. Called once per scrape."""
+        gauge = GaugeMetricFamily("rensho_check", "1 where a check of /readyz is well.", labels=["check"])
         for name, good in self._checks.items():
-            well.add_metric([name], float(good))
-        yield well
+            gauge.add_metric([name], float(good))
+        yield gauge
         if self._checks.get("database") and self._checks.get("migrations"):
             yield from db.read(_stored, system_actor(datetime.now(UTC)))
 
 
 def _stored(session: Session, act: Actor) -> Sequence[Metric]:
     queues = {"jobs": queue.backlog(session, act), "mail": outbox.backlog(session, act)}
-    waiting = {name: one.waiting for name, one in queues.items()}
-    oldest = {name: one.oldest.total_seconds() for name, one in queues.items()}
-    given_up = {name: one.given_up for name, one in queues.items()}
+    waiting = {name: backlog.waiting for name, backlog in queues.items()}
+    oldest = {name: backlog.oldest.total_seconds() for name, backlog in queues.items()}
+    failed = {name: backlog.given_up for name, backlog in queues.items()}
     signed = log.latest_checkpoint(session)
     entries = {"all": log.size(session), "signed": signed.size if signed else 0}
     seconds = metrics.seal_seconds(session, act)
     return (
         _gauge("rensho_queue_waiting", "What is due and not done.", "queue", waiting),
         _gauge("rensho_queue_oldest_seconds", "For how long the first of it has been due.", "queue", oldest),
-        _gauge("rensho_queue_given_up", "What is not tried any more.", "queue", given_up),
+        _gauge("rensho_queue_given_up", "What is not tried any more.", "queue", failed),
         _gauge("rensho_rounds", "Votes.", "state", votes.by_state(session, act)),
         _gauge("rensho_log_entries", "Entries of the log: all, and those signed for.", "which", entries),
         _histogram("rensho_seal_seconds", "From a letter's number to its seal.", seconds),
     )
 
 
-def _gauge(name: str, meaning: str, label: str, found: Mapping[str, float]) -> Metric:
-    gauge = GaugeMetricFamily(name, meaning, labels=[label])
-    for key, value in found.items():
+def _gauge(name: str, description: str, label: str, samples: Mapping[str, float]) -> Metric:
+    gauge = GaugeMetricFamily(name, description, labels=[label])
+    for key, value in samples.items():
         gauge.add_metric([key], value)
     return gauge
 
 
-def _histogram(name: str, meaning: str, seconds: Sequence[float]) -> Metric:
+def _histogram(name: str, description: str, seconds: Sequence[float]) -> Metric:
     limits = (*_SEALING, float("inf"))
     buckets = [
-        ("+Inf" if limit == limits[-1] else str(limit), sum(one <= limit for one in seconds))
+        ("+Inf" if limit == limits[-1] else str(limit), sum(duration <= limit for duration in seconds))
         for limit in limits
     ]
-    return HistogramMetricFamily(name, meaning, buckets=buckets, sum_value=sum(seconds))
+    return HistogramMetricFamily(name, description, buckets=buckets, sum_value=sum(seconds))

@@ -1,4 +1,4 @@
-"""Around every request: its id, and one line of what it was and how long it took."""
+"""WSGI middleware that assigns a request id, and logs and times every request."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ _UUID: Final = re.compile(r"[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{1
 
 
 class Watched:
-    """The outermost WSGI application: files and pages alike pass through it.
+    """The outermost WSGI middleware. Static files pass through it too.
 
-    With *trusts*, an ``X-Request-Id`` is taken from the request, where it is a UUID or 32 hexadecimal digits:
-    there is a proxy in front then, which sets it. Anybody else could make two requests look like one.
+    With *trusts*, meaning that a proxy sets the header, an incoming ``X-Request-Id`` is used if it is a UUID
+    or 32 hexadecimal digits. Otherwise it is ignored, because a client could give two requests the same id.
     """
 
     def __init__(self, app: WSGIApplication, *, trusts: bool, measures: Measures | None = None) -> None:
@@ -45,19 +45,19 @@ class Watched:
             status[0] = line[:3]
             return start_response(line, [*headers, ("X-Request-Id", request_id)], *more)
 
-        begun = time.perf_counter()
+        started = time.perf_counter()
         with caused_by(request_id):
             try:
                 return self._app(environ, start)
             finally:
-                self._tell(environ, int(status[0]), time.perf_counter() - begun)
+                self._tell(environ, int(status[0]), time.perf_counter() - started)
 
     def _given(self, environ: WSGIEnvironment) -> str | None:
         text = environ.get("HTTP_X_REQUEST_ID", "")
         return text.replace("-", "").lower() if self._trusts and _UUID.fullmatch(text) else None
 
     def _tell(self, environ: WSGIEnvironment, status: int, seconds: float) -> None:
-        """The time is that until the answer began to be sent."""
+        """Log and count the request. *seconds* is the time until the response started."""
         method, route = method_of(environ), route_of(environ)
         if self._measures is not None:
             self._measures.request(method, route, status, seconds)
@@ -72,19 +72,19 @@ class Watched:
 
 
 def method_of(environ: WSGIEnvironment) -> str:
-    """The method, if it is one that we know: it is text of a stranger's."""
+    """Return the request method, or ``other`` for an unknown one, since the value is untrusted."""
     method = str(environ.get("REQUEST_METHOD"))
     return method if method in {"GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE"} else "other"
 
 
 def route_of(environ: WSGIEnvironment) -> str:
-    """The address as it was declared, never what was filled in; ``none`` where there is no such page."""
+    """Return the matched route pattern, never the actual path, or ``none`` if no route matched."""
     if environ.get("PATH_INFO", "").startswith("/static/"):
         return "/static/<path:filename>"
     return str(environ.get(_ROUTE, "none"))
 
 
 def note_route() -> None:
-    """Before everything else: keep the route beside the request, which is gone when the answer is told of."""
+    """Save the route in the WSGI environ, which outlives Flask's request. Must run before other checks."""
     if request.url_rule is not None:
         request.environ[_ROUTE] = request.url_rule.rule

@@ -1,4 +1,4 @@
-"""What machines ask of the portal: whether it lives, whether it can work, how much it does."""
+"""Monitoring endpoints: liveness, readiness, Prometheus metrics and CSP reports."""
 
 from __future__ import annotations
 
@@ -26,39 +26,39 @@ log = logging.getLogger("portal.security")
 
 
 def measured(settings: Settings) -> Measures | None:
-    """Begin to count, if somebody may read the figures."""
+    """Start recording metrics if a metrics token is set. Return the recorder, or None."""
     if not settings.metrics_token:
         db.watch(None)
         return None
     from portal.ops.monitoring.metrics import Measures
 
-    made = Measures(settings.metrics_dir)
-    db.watch(made.use_case)
-    return made
+    recorder = Measures(settings.metrics_dir)
+    db.watch(recorder.use_case)
+    return recorder
 
 
 def _shows(token: str) -> bool:
-    """Whether the request has *token* (RFC 6750 §2.1)."""
-    given = request.authorization
-    shown = given.token if given is not None and given.type == "bearer" else None
-    return hmac.compare_digest((shown or "").encode(), token.encode())
+    """Return True if the request carries *token* as its bearer token (RFC 6750 §2.1)."""
+    authorization = request.authorization
+    presented = authorization.token if authorization is not None and authorization.type == "bearer" else None
+    return hmac.compare_digest((presented or "").encode(), token.encode())
 
 
 def init(app: Flask, house: Installation, measures: Measures | None) -> None:
-    """Add the addresses for load balancers, service managers and Prometheus."""
+    """Register the endpoints for load balancers, service managers, Prometheus and CSP reports."""
     readiness = Readiness(house)
 
     def healthz() -> Response:
         return Response("ok\n", mimetype="text/plain")
 
     def readyz() -> Response:
-        """One line a check; nothing but names of checks, because anybody may ask."""
-        found = readiness.answer()
-        lines = "".join(f"{name}: {'ok' if good else 'not ok'}\n" for name, good in found.items())
-        return Response(lines, 200 if all(found.values()) else 503, mimetype="text/plain")
+        """Return one line per check. The endpoint is public, so it gives names and results only."""
+        results = readiness.answer()
+        lines = "".join(f"{name}: {'ok' if good else 'not ok'}\n" for name, good in results.items())
+        return Response(lines, 200 if all(results.values()) else 503, mimetype="text/plain")
 
     def metrics() -> Response:
-        """The figures, for whoever has the token; without a token in the settings there is no such page."""
+        """Return the metrics to a caller with the token. Responds with 404 if no token is configured."""
         if measures is None:
             raise NotFound
         if not _shows(house.settings.metrics_token):
@@ -74,39 +74,43 @@ def init(app: Flask, house: Installation, measures: Measures | None) -> None:
 
 
 def _take_reports(app: Flask, measures: Measures | None) -> None:
-    """Add the address to which browsers report what the security policy kept from happening."""
-    told = csp_reports.Told()
+    """Register the endpoint that receives Content Security Policy violation reports."""
+    throttle = csp_reports.Told()
 
     def policy_reports() -> Response:
-        """Count them, and write each kind down once an hour; who sent them is not looked at."""
+        """Count the reports and log each distinct one once an hour. The sender is not identified."""
         now = datetime.now(UTC)
-        for one in csp_reports.read(request.get_data(), request.host, _route):
+        for violation in csp_reports.read(request.get_data(), request.host, _route):
             if measures is not None:
-                measures.violation(one.directive)
-            if told.is_new(one, now):
+                measures.violation(violation.directive)
+            if throttle.is_new(violation, now):
                 facts = {
                     "event": "kept out",
-                    "rule": one.directive,
-                    "what": one.kept_out,
-                    "route": one.page,
-                    "script": one.script,
+                    "rule": violation.directive,
+                    "what": violation.kept_out,
+                    "route": violation.page,
+                    "script": violation.script,
                 }
                 log.warning(
-                    "%s kept out %s on %s", one.directive, one.kept_out, one.page, extra={"facts": facts}
+                    "%s kept out %s on %s",
+                    violation.directive,
+                    violation.kept_out,
+                    violation.page,
+                    extra={"facts": facts},
                 )
         return Response(status=204)
 
     policy_reports.access = access.PUBLIC  # type: ignore[attr-defined]
     policy_reports.most_bytes = csp_reports.MOST_BYTES  # type: ignore[attr-defined]
     app.add_url_rule(REPORTS, endpoint="policy_reports", view_func=policy_reports, methods=["POST"])
-    # The browser sends them by itself, without a form's token; nothing is done in anybody's name.
+    # Browsers send reports without a CSRF token, and the view does not act for any user.
     app.extensions["csrf"].exempt(policy_reports)
 
 
 def _route(path: str) -> str:
-    """The route of a path of ours, as it was declared; ``none`` where there is no such page."""
+    """Return the route pattern of a local path, or ``none`` if no route matches."""
     try:
         rule, _values = current_app.url_map.bind("localhost").match(path, method="GET", return_rule=True)
-    except (HTTPException, UnicodeError):  # werkzeug writes half a character into the address it leads to
+    except (HTTPException, UnicodeError):  # Werkzeug cannot encode a lone surrogate in a redirect URL.
         return "none"
     return rule.rule
