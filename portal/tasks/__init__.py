@@ -1,1 +1,1 @@
-"""Errands: what the portal does for a person who may wait for it, or close the page and be told."""
+"""Background tasks started by a user, who can watch their progress or be notified by email."""

@@ -1,4 +1,4 @@
-"""How an errand ends: once, in the transaction of what it did; and how that is told."""
+"""End a background task exactly once, in the transaction of its changes, and notify the user."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from portal.tasks.dto import File
 from portal.tasks.models import ERRAND_MOVES, ErrandState, Task
 
 TELL: Final = "errands.tell"
-"""The kind of job that writes to whoever asked."""
+"""Job kind that emails the user who started the task."""
 LONG: Final = timedelta(seconds=10)
-"""What took longer is told by mail at once: nobody watches a page for longer."""
+"""A task that took longer than this is reported by email immediately: nobody watches a page so long."""
 GRACE: Final = timedelta(seconds=20)
-"""What took less is told by mail only if its end was not on the screen within this time."""
+"""A shorter task is reported by email only if the user has not seen its result within this time."""
 
 
 def end(
     session: Session, act: Actor, row: Task, state: ErrandState, said: LazyMessage, file: File | None = None
 ) -> None:
-    """Bring the locked *row* to its end, and have that told."""
+    """Move the locked *row* to a final state and, if the task notifies, enqueue the email job."""
     row.state = transition(ERRAND_MOVES, row.state, state, msg("The work"))
     row.said, row.ended_at, row.progressed_at = said.as_json(), act.at, act.at
     if file is not None:
@@ -39,13 +39,13 @@ def end(
             file.size,
         )
     if row.tells:
-        told_at = act.at if act.at - row.asked_at > LONG else act.at + GRACE
-        queue.add(session, TELL, f"{TELL}:{row.id}", {"errand_id": row.id}, told_at)
+        notify_at = act.at if act.at - row.asked_at > LONG else act.at + GRACE
+        queue.add(session, TELL, f"{TELL}:{row.id}", {"errand_id": row.id}, notify_at)
     session.flush()
 
 
 def finish(session: Session, act: Actor, *, key: str, said: LazyMessage) -> None:
-    """End the errands that follow a job (`service.follow`), in the transaction that ends it."""
+    """End the tasks that track a job (see `service.track_job`). Call in the job's final transaction."""
     rows = session.scalars(sa.select(Task).where(Task.key == key, Task.ended_at.is_(None)).with_for_update())
     for row in rows:
         if row.state is ErrandState.waiting:
@@ -54,7 +54,7 @@ def finish(session: Session, act: Actor, *, key: str, said: LazyMessage) -> None
 
 
 def tell(session: Session, act: Actor, *, errand_id: str) -> None:
-    """Write to whoever asked, unless the end of something short was on the screen meanwhile."""
+    """Email the user who started the task, unless it was short and they have seen the result."""
     row = session.get(Task, errand_id)
     if row is None or row.ended_at is None:
         return

@@ -1,4 +1,4 @@
-"""What others get to see of errands: frozen values, never rows."""
+"""Immutable data transfer objects for background tasks."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from portal.tasks import progress
 from portal.tasks.models import ErrandState, Task
 
 QUIET: Final = timedelta(seconds=90)
-"""A running errand that gave no word for so long has lost its worker; another takes it up."""
+"""A running task with no progress report for this long has lost its worker. Another will restart it."""
 
 
 class Unit(StrEnum):
-    """What the counts of a step count."""
+    """The unit in which a step counts its progress."""
 
     rows = "rows"
     files = "files"
@@ -27,7 +27,7 @@ class Unit(StrEnum):
 
 @dataclass(frozen=True)
 class Step:
-    """One step of an errand; ``weight`` is about how long it takes beside the others."""
+    """One step of a task. ``weight`` is its approximate duration relative to the other steps."""
 
     words: LazyMessage
     weight: int = 1
@@ -39,7 +39,7 @@ class Step:
 
 @dataclass(frozen=True)
 class NextLink:
-    """Where an errand leads once it is done: a path of the portal, and the words of the button."""
+    """The link shown when a task has finished: a portal path and a button label."""
 
     path: str
     label: LazyMessage
@@ -47,7 +47,7 @@ class NextLink:
 
 @dataclass(frozen=True)
 class File:
-    """A file that an errand made: its digest among the passing files, ``size`` in bytes."""
+    """A file produced by a task: its digest in the temporary file store, and ``size`` in bytes."""
 
     digest: str
     name: str
@@ -57,7 +57,10 @@ class File:
 
 @dataclass(frozen=True)
 class ErrandView:
-    """An errand. Times are UTC; ``step`` from 0, ``done`` of ``total`` (None: not known) within it."""
+    """A background task and its progress.
+
+    Times are UTC. ``step`` is zero-based; ``done`` and ``total`` (None if unknown) count within that step.
+    """
 
     id: str
     kind: str
@@ -76,43 +79,43 @@ class ErrandView:
     onward: NextLink | None
     file: File | None
     made_a_file: bool
-    """Also once its time is over, and ``file`` is None."""
+    """Remains True after the file has expired and ``file`` is None."""
     can_cancel: bool
     tells: bool
     payload: Mapping[str, Any]
 
     @property
     def is_open(self) -> bool:
-        """Whether it waits or runs."""
+        """Whether the task is waiting or running."""
         return self.ended_at is None
 
     @property
     def share(self) -> Fraction:
-        """How much of the whole is done, 0 … 1."""
+        """The completed fraction of the task, from 0 to 1."""
         if self.state is ErrandState.done:
             return Fraction(1)
-        return progress.share([one.weight for one in self.steps], self.step, self.done, self.total)
+        return progress.share([step.weight for step in self.steps], self.step, self.done, self.total)
 
     @property
     def percent(self) -> int:
-        """The share in hundredths, rounded down: 100 only when it is all done."""
+        """The completed percentage, rounded down so that 100 means complete."""
         return int(self.share * 100)
 
     @property
     def current(self) -> Step | None:
-        """The step it is at, while it runs."""
+        """The current step, or None if the task is not running."""
         running = self.state is ErrandState.running and self.step < len(self.steps)
         return self.steps[self.step] if running else None
 
     @property
     def left(self) -> LazyMessage | None:
-        """The time left in words, by its rate until it last gave word; None where that cannot be known."""
+        """The estimated time left, based on the rate up to the last progress report, or None if unknown."""
         if self.state is not ErrandState.running or self.begun_at is None or self.progressed_at is None:
             return None
         return progress.words(progress.time_left(self.share, self.progressed_at - self.begun_at))
 
     def is_quiet(self, now: datetime) -> bool:
-        """Whether its worker seems to be gone."""
+        """Return True if the task's worker appears to have died."""
         return (
             self.state is ErrandState.running
             and self.progressed_at is not None
@@ -121,7 +124,6 @@ class ErrandView:
 
 
 def view_of(row: Task) -> ErrandView:
-    """The row as others see it."""
     onward = row.onward and NextLink(row.onward["path"], from_json(row.onward["label"]))
     file = None
     if row.file_digest is not None:

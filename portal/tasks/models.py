@@ -1,4 +1,4 @@
-"""The table of errands. Private to this room."""
+"""Database model for background tasks. Private to this package."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ LONGEST_KEY: Final = 200
 
 
 class ErrandState(StrEnum):
-    """How far an errand is."""
+    """The lifecycle state of a task."""
 
     waiting = "waiting"
     running = "running"
@@ -27,7 +27,7 @@ class ErrandState(StrEnum):
 
 ERRAND_MOVES: Final[Mapping[ErrandState, frozenset[ErrandState]]] = {
     ErrandState.waiting: frozenset({ErrandState.running, ErrandState.cancelled}),
-    # From running to running: the worker that had it was killed, and another begins anew.
+    # running -> running: the worker was killed and another one restarts the task.
     ErrandState.running: frozenset(
         {ErrandState.running, ErrandState.done, ErrandState.refused, ErrandState.cancelled}
     ),
@@ -38,7 +38,7 @@ ERRAND_MOVES: Final[Mapping[ErrandState, frozenset[ErrandState]]] = {
 
 
 class Task(Base):
-    """One piece of work for one person, from one seat's company."""
+    """A background task started by one person on behalf of their seat's company."""
 
     __tablename__ = "errand"
 
@@ -81,7 +81,7 @@ class Task(Base):
         sa.Index("ix_errand_person_id_seen_at", "person_id", "seen_at"),
         sa.Index("ix_errand_key", "key"),
         sa.Index("ix_errand_ended_at", "ended_at"),
-        # Asked twice at once, it is done once.
+        # Deduplicate concurrent requests for the same task.
         sa.Index(
             "uq_errand_open",
             "person_id",

@@ -1,7 +1,7 @@
-"""How far an errand is, and how long it will still take. Pure.
+"""Calculate a task's progress and estimate the time left.
 
-An errand has steps of different weight (about how long each takes beside the others). What lies behind it
-is a share of the whole; what lies before it takes, as far as can be known, as long in proportion.
+Each step has a weight: its approximate duration relative to the others. The estimate assumes that the
+remaining work proceeds at the same rate as the completed work.
 """
 
 from __future__ import annotations
@@ -14,30 +14,31 @@ from typing import Final
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 
 SOONEST: Final = timedelta(seconds=2)
-"""Before this nothing is said: the rate of the first moments is that of opening files."""
+"""No estimate is made before this: the first moments are spent opening files."""
 LEAST: Final = Fraction(1, 50)
-"""Of the whole; from less, nobody can tell."""
+"""The smallest completed fraction from which an estimate is made."""
 LONGEST: Final = timedelta(hours=24)
-"""What would take longer is not told: the rate is that of a computer that does something else."""
+"""Longer estimates are discarded: such a rate means that the machine is busy with other work."""
 
 
 def share(weights: Sequence[int], step: int, done: int, total: int | None) -> Fraction:
-    """How much of the whole is done, 0 … 1: all steps before *step* (from 0), and its *done* of *total*.
+    """Return the completed fraction of a task, from 0 to 1.
 
-    A step whose *total* is not known counts as not begun. Weights are positive whole numbers.
+    This covers all steps before *step* (zero-based), plus *done* out of *total* for that step. A step with an
+    unknown *total* counts as not started. Weights are positive integers.
     """
-    whole = sum(weights)
-    if whole <= 0:
+    total_weight = sum(weights)
+    if total_weight <= 0:
         return Fraction(0)
     step = min(max(step, 0), len(weights))
-    behind = Fraction(sum(weights[:step]))
+    completed = Fraction(sum(weights[:step]))
     if step < len(weights) and total:
-        behind += weights[step] * Fraction(min(max(done, 0), total), total)
-    return behind / whole
+        completed += weights[step] * Fraction(min(max(done, 0), total), total)
+    return completed / total_weight
 
 
 def time_left(done: Fraction, elapsed: timedelta) -> timedelta | None:
-    """How long it still takes where *done* (0 … 1) took *elapsed*; None where that cannot be known."""
+    """Estimate the time left, given that the fraction *done* took *elapsed*. Return None if unknown."""
     if elapsed < SOONEST or done < LEAST:
         return None
     if done >= 1:
@@ -47,7 +48,7 @@ def time_left(done: Fraction, elapsed: timedelta) -> timedelta | None:
 
 
 def words(left: timedelta | None) -> LazyMessage | None:
-    """The time left for a person; None where nothing is known. Rounded up: nobody minds being early."""
+    """Return the time left as a message, or None if unknown. Round up: finishing early is harmless."""
     if left is None:
         return None
     minutes = -(-left // timedelta(minutes=1))

@@ -1,8 +1,8 @@
-"""How the worker does errands: gives word of its progress, begins anew after a death, ends each once.
+"""Run background tasks. A task reports progress, restarts if its worker dies, and commits exactly once.
 
-What an errand changes is changed by the transaction that ends it, which first looks whether it is still
-this worker's to end. So it may be begun any number of times, by workers that are killed at any moment or
-taken for dead, and takes effect once.
+A task makes its changes in the transaction that ends it, which first checks that this worker still owns the
+task. A task can therefore be started any number of times, by workers that are killed at any moment or
+presumed dead, and still takes effect only once.
 """
 
 from __future__ import annotations
@@ -32,37 +32,37 @@ from portal.tasks.models import ERRAND_MOVES, ErrandState, Task
 log = logging.getLogger(__name__)
 
 TRIES: Final = 3
-"""How often an errand is begun before it is given up: it may be what kills its workers."""
+"""Attempts before a task fails permanently. The task itself may be what kills its workers."""
 SECOND: Final = 1.0
-"""Progress is written at most so often (seconds): each time is a transaction."""
+"""Minimum seconds between progress writes, each of which is a transaction."""
 GIVEN_KEPT: Final = timedelta(days=7)
-"""For how long after its end the file stays that an errand has read."""
+"""How long a task's input file is retained after the task ends."""
 SWEPT: Final = timedelta(days=30)
-"""When nothing is left of an errand that ended."""
+"""How long after it ends a task is deleted."""
 
 
 class Files(Protocol):
-    """Where passing files are: what was given to be read, and what was made to be downloaded."""
+    """Storage for temporary files: task inputs, and results to download."""
 
     def put(self, data: bytes) -> str:
-        """Keep *data*; its digest."""
+        """Store *data* and return its digest."""
 
     def get(self, digest: str) -> bytes:
-        """The bytes of *digest*; `NotFound` if they are missing."""
+        """Return the bytes stored under *digest*. Raise `NotFound` if they are missing."""
 
     def remove(self, digest: str) -> None:
-        """Keep *digest* no longer."""
+        """Delete the file stored under *digest*."""
 
 
-class Stopped(Exception):  # noqa: N818 - what happened, no fault
-    """The errand was stopped, or another worker has it: leave everything as it is."""
+class Stopped(Exception):  # noqa: N818 - control flow, not an error
+    """The task was cancelled or taken over by another worker. The caller must change nothing."""
 
 
 class Progress:
-    """Gives word of how far a step is: ``progress(done, total)``, as often as one likes.
+    """A progress callback. Call ``progress(done, total)`` as often as needed.
 
-    Every second or so it is written down, in a short transaction of its own: so never call it within one.
-    Raises `Stopped` where the errand is not this worker's any more.
+    Progress is saved about once a second in a short transaction of its own, so never call this inside a
+    transaction. Raises `TaskStopped` if this worker no longer owns the task.
     """
 
     def __init__(self, where: Mapping[str, Any], at: datetime) -> None:
@@ -72,11 +72,11 @@ class Progress:
         self._step = 0
 
     def now(self) -> datetime:
-        """The time, by the clock of the act that the errand was begun with."""
+        """Return the current time, measured from the timestamp of the actor that started the task."""
         return self._at + timedelta(seconds=time.monotonic() - self._begun)
 
     def step(self, number: int) -> None:
-        """The step *number* (from 0) begins."""
+        """Start step *number* (zero-based)."""
         self._step = number
         self(0, None)
 
@@ -84,19 +84,22 @@ class Progress:
         if time.monotonic() - self._written < SECOND:
             return
         try:
-            held = db.run(
+            still_owned = db.run(
                 _report, system_actor(self.now()), where=self._where, step=self._step, done=done, total=total
             )
         except (SQLAlchemyError, Conflict, Busy):
-            log.warning("progress could not be written", exc_info=True)  # the next time, then
-            held = True
+            log.warning("progress could not be written", exc_info=True)  # Retry on the next call.
+            still_owned = True
         self._written = time.monotonic()
-        if not held:
+        if not still_owned:
             raise Stopped
 
 
 class Doing(Progress):
-    """The progress of a job that errands follow (`service.follow`), by their key. It never stops the job."""
+    """Progress of a job, reported to the tasks that track its key (see `service.track_job`).
+
+    Unlike `TaskProgress`, it never stops the job.
+    """
 
     def __init__(self, key: str, at: datetime) -> None:
         super().__init__({"key": key}, at)
@@ -110,7 +113,7 @@ class Doing(Progress):
 
 
 def _follow(session: Session, act: Actor, *, key: str) -> None:
-    """The job begins (anew): so do the errands that follow it."""
+    """Start or restart the tasks that track the job with this *key*."""
     rows = session.scalars(sa.select(Task).where(Task.key == key, Task.ended_at.is_(None)).with_for_update())
     for row in rows:
         _begun(row, act)
@@ -136,21 +139,22 @@ def _report(
     return bool(session.scalars(update).all())
 
 
-# --- one errand -----------------------------------------------------------------------------------
+# --- Running a task ---
 
 
 @dataclass(frozen=True)
 class TaskResult:
-    """What is left to do: ``last`` changes everything in one transaction and says what came of it."""
+    """The outcome of a task. ``last`` makes all changes in one transaction and returns the message."""
 
     last: Callable[[Session, Actor], LazyMessage]
     file: File | None = None
 
 
 Work = Callable[[Actor, Mapping[str, Any], Progress], TaskResult]
-"""Does the long part of an errand, outside of any transaction, in the name of whoever asked.
+"""Does the slow part of a task, outside any transaction, as the user who started it.
 
-May be called several times for one errand. Raises `PortalError` where it cannot be done; what it says is told.
+It may be called more than once for the same task. It raises `PortalError` if the task cannot be done; the
+user is shown that error's message.
 """
 
 
@@ -164,7 +168,7 @@ class _Begun:
 
 
 def _begin(session: Session, act: Actor, *, errand_id: str) -> _Begun | None:
-    """Take the errand up; None where it is over, or begun too often (then it is ended)."""
+    """Claim the task. Return None if it has ended, or has run out of attempts (which ends it)."""
     row = session.get(Task, errand_id, with_for_update=True, populate_existing=True)
     if row is None or row.ended_at is not None:
         return None
@@ -176,19 +180,22 @@ def _begin(session: Session, act: Actor, *, errand_id: str) -> _Begun | None:
 
 
 def _asker(row: Task, act: Actor) -> Actor:
-    """An act of whoever asked, at the time of *act*; without the proof of identity, which was for then."""
-    given = row.asker
+    """Rebuild the actor who started the task, at the time of *act*.
+
+    Step-up authentication is not carried over: it was valid for the original request only.
+    """
+    asker = row.asker
     return Actor(
         at=act.at,
         person_id=row.person_id,
-        person_name=given["person_name"],
+        person_name=asker["person_name"],
         member_id=row.member_id,
-        roles=frozenset(Role(one) for one in given["roles"]),
-        language=given["language"],
-        address=given["address"],
-        user_agent=given["user_agent"],
-        request_id=given["request_id"],
-        authority=given["authority"],
+        roles=frozenset(Role(role) for role in asker["roles"]),
+        language=asker["language"],
+        address=asker["address"],
+        user_agent=asker["user_agent"],
+        request_id=asker["request_id"],
+        authority=asker["authority"],
     )
 
 
@@ -197,8 +204,8 @@ _WENT_WRONG: Final = msg("Something went wrong on our side, and nothing was chan
 
 def _end(session: Session, act: Actor, *, begun: _Begun, done: TaskResult) -> None:
     row = _held(session, begun)
-    said = done.last(session, act)
-    completion.end(session, act, row, ErrandState.done, said, done.file)
+    message = done.last(session, act)
+    completion.end(session, act, row, ErrandState.done, message, done.file)
 
 
 def _refuse(session: Session, act: Actor, *, begun: _Begun, said: LazyMessage) -> None:
@@ -213,7 +220,7 @@ def _held(session: Session, begun: _Begun) -> Task:
 
 
 def doer(works: Mapping[str, Work]) -> Handler:
-    """The job's handler that does the errands of the kinds in *works*."""
+    """Return the job handler that runs tasks. *works* maps each task kind to its handler."""
 
     def do(act: Actor, payload: Mapping[str, Any]) -> None:
         begun = db.run(_begin, act, errand_id=payload["errand_id"])
@@ -225,13 +232,13 @@ def doer(works: Mapping[str, Work]) -> Handler:
             db.run(_end, replace(begun.act, at=progress.now()), begun=begun, done=done)
         except Stopped:
             return
-        except PortalError as refused:
-            if isinstance(refused, Busy) and begun.tries < TRIES:
-                raise  # nobody has decided anything: the queue brings it back
-            _give_up(begun, progress.now(), refused.sentence)
+        except PortalError as error:
+            if isinstance(error, Busy) and begun.tries < TRIES:
+                raise  # A transient error: the queue retries the job.
+            _give_up(begun, progress.now(), error.sentence)
         except Exception:
             if begun.tries < TRIES:
-                raise  # the queue brings it back
+                raise  # The queue retries the job.
             log.exception("errand %s (%s) is given up", begun.id, begun.kind)
             _give_up(begun, progress.now(), _WENT_WRONG)
 
@@ -246,7 +253,7 @@ def _give_up(begun: _Begun, now: datetime, said: LazyMessage) -> None:
 
 
 def teller() -> Handler:
-    """The job's handler that tells of the end."""
+    """Return the job handler that sends completion emails."""
 
     def tell(act: Actor, payload: Mapping[str, Any]) -> None:
         db.run(completion.tell, act, errand_id=payload["errand_id"])
@@ -254,13 +261,13 @@ def teller() -> Handler:
     return tell
 
 
-# --- sweeping -------------------------------------------------------------------------------------
+# --- Cleanup ---
 
 
 def sweep(act: Actor, files: Files, *, kept: timedelta) -> None:
-    """Remove passing files whose time is over, then errands that ended long ago.
+    """Delete expired temporary files, then tasks that ended long ago.
 
-    *kept*: for how long a file that was made can be downloaded, at most `SWEPT`.
+    *kept* is how long a result file can be downloaded, at most `TASK_RETENTION`.
     """
     for digest in db.read(_over, act, kept):
         files.remove(digest)
@@ -268,22 +275,22 @@ def sweep(act: Actor, files: Files, *, kept: timedelta) -> None:
 
 
 def is_past(session: Session, act: Actor, *, kept: timedelta) -> bool:
-    """Whether `sweep` may find something: a look."""
+    """Return True if `clean_up_tasks` may have something to delete. This is a read-only probe."""
     past = Task.ended_at < act.at - min(kept, GIVEN_KEPT)
     return session.scalar(sa.select(Task.id).where(past).limit(1)) is not None
 
 
 def _over(session: Session, act: Actor, kept: timedelta) -> tuple[str, ...]:
-    """Files that errands refer to, but only those for which their time is over."""
-    over, needed = set[str | None](), set[str | None]()
+    """Return the digests of files that have expired for every task that refers to them."""
+    expired, needed = set[str | None](), set[str | None]()
     for column, period in ((Task.given, GIVEN_KEPT), (Task.file_digest, kept)):
         for digest, ended_at in session.execute(sa.select(column, Task.ended_at).where(column.is_not(None))):
-            (over if ended_at is not None and ended_at < act.at - period else needed).add(digest)
-    return tuple(sorted(digest for digest in over - needed if digest))
+            (expired if ended_at is not None and ended_at < act.at - period else needed).add(digest)
+    return tuple(sorted(digest for digest in expired - needed if digest))
 
 
 def _forget(session: Session, act: Actor, kept: timedelta) -> None:
     session.execute(sa.delete(Task).where(Task.ended_at < act.at - SWEPT))
-    # Or it would be offered again, were a longer period chosen.
+    # Clear the reference, or the deleted file would be offered again if the retention period were extended.
     removed = Task.ended_at < act.at - kept, Task.file_digest.is_not(None)
     session.execute(sa.update(Task).where(*removed).values(file_digest=None))

@@ -1,4 +1,4 @@
-"""Asking for an errand, looking at one's own, stopping it. How they are done is in `doing`."""
+"""Enqueue, query and cancel background tasks. `portal.tasks.runner` runs them."""
 
 from __future__ import annotations
 
@@ -65,13 +65,13 @@ __all__ = [
 ]
 
 DO: Final = "errands.do"
-"""The kind of job that does an errand."""
+"""Job kind that runs a task."""
 MOST: Final = 100
-"""Errands on the list of one's own."""
+"""Maximum number of tasks in a user's task list."""
 _SHOWN: Final = 20
 
 
-# --- asking ---------------------------------------------------------------------------------------
+# --- Creating tasks ---
 
 
 def ask(
@@ -87,10 +87,10 @@ def ask(
     given: str | None = None,
     can_cancel: bool = True,
 ) -> str:
-    """Have the worker do this for the act's person, who may wait for it or go; the errand's id.
+    """Enqueue a task for the acting person and return its ID.
 
-    What may be asked for is the caller's to decide. The same *key*, asked by the same person while it is
-    not ended, is the same errand. *given* is the digest of a passing file that is read.
+    The caller must check permissions. The call is idempotent: if this person has an unfinished task with the
+    same *key*, its ID is returned. *given* is the digest of the temporary file that the task reads.
     """
     key = key if len(key) <= LONGEST_KEY else digest_of(key)
     existing = _open(session, act, key)
@@ -114,9 +114,10 @@ def follow(
     steps: Sequence[Step],
     onward: NextLink,
 ) -> str | None:
-    """Show the act's person how a job goes that is another room's own; it tells by `Doing`, and by `finish`.
+    """Create a task that shows the acting person the progress of another package's job.
 
-    Its end is told by that room's own message. None for an act of the portal itself.
+    The job reports through `JobProgress` and `finish_tracking`, and its package sends its own completion
+    message. Return the task's ID, or None for the system actor.
     """
     if act.person_id is None:
         return None
@@ -163,7 +164,7 @@ def _row(
         member_id=act.member_id,
         asker=asker,
         title=title.as_json(),
-        steps=[one.as_json() for one in steps],
+        steps=[step.as_json() for step in steps],
         payload=dict(payload),
         onward={"path": onward.path, "label": onward.label.as_json()} if onward else None,
         state=ErrandState.waiting,
@@ -174,32 +175,32 @@ def _row(
     )
 
 
-# --- one's own ------------------------------------------------------------------------------------
+# --- The user's own tasks ---
 
 
 def _own(session: Session, act: Actor, errand_id: str, *, lock: bool = False) -> Task:
-    """The errand, if this person asked for it in this seat's name; staff have no right to others' either."""
+    """Return the task if this person started it for the same company. Staff have no wider access."""
     require_permission(act, Permission.errand_use)
     row = db.lock(session, Task, errand_id) if lock else session.get(Task, errand_id)
-    whose = None if row is None else (row.person_id, row.member_id)
-    if row is None or act.person_id is None or whose != (act.person_id, act.member_id):
+    owner = None if row is None else (row.person_id, row.member_id)
+    if row is None or act.person_id is None or owner != (act.person_id, act.member_id):
         raise NotFound
     return row
 
 
 def errand(session: Session, act: Actor, *, errand_id: str) -> ErrandView:
-    """One errand of one's own; `NotFound` for everybody else's."""
+    """Return one of the actor's tasks. Raise `NotFound` for anyone else's."""
     return view_of(_own(session, act, errand_id))
 
 
 def mine(session: Session, act: Actor) -> tuple[ErrandView, ...]:
-    """What this person asked for in this seat's name, the newest first."""
+    """Return the tasks this person started for the current seat's company, newest first."""
     require_permission(act, Permission.errand_use)
     return tuple(view_of(row) for row in session.scalars(_of(act.person_id, act.member_id).limit(MOST)))
 
 
 def unseen(session: Session, act: Actor) -> tuple[ErrandView, ...]:
-    """The person's errands that run, or whose end was not on the screen yet: one look into an index."""
+    """Return the person's tasks that are unfinished or whose result is unseen, in one index lookup."""
     return tuple(view_of(row) for row in _unseen(session, act.person_id, act.member_id))
 
 
@@ -217,32 +218,32 @@ def _of(person_id: str | None, member_id: str | None) -> sa.Select[Task]:
 
 
 def by_key(session: Session, key: str) -> ErrandView | None:
-    """The latest errand of a key, for the room that made it. Access is the caller's."""
+    """Return the latest task with this key, for the package that owns it. The caller checks access."""
     row = session.scalars(sa.select(Task).where(Task.key == key).order_by(Task.id.desc()).limit(1)).first()
     return None if row is None else view_of(row)
 
 
 def file_of(session: Session, act: Actor, *, errand_id: str) -> File:
-    """The file that the errand made. Raises `NotFound` where there is none, or its time is over."""
-    found = view_of(_own(session, act, errand_id))
-    if not found.made_a_file:
+    """Return the task's result file. Raise `NotFound` if there is none or it has expired."""
+    task = view_of(_own(session, act, errand_id))
+    if not task.made_a_file:
         raise NotFound
-    if found.file is None:
+    if task.file is None:
         raise NotFound(msg("The file is no longer kept. Ask for it again."))
-    return found.file
+    return task.file
 
 
 def seen(session: Session, act: Actor, *, errand_id: str) -> None:
-    """The end was on the screen: it is not told again."""
+    """Record that the user has seen the task's result, so that it is not reported again."""
     row = _own(session, act, errand_id, lock=True)
     if row.ended_at is not None and row.seen_at is None:
         row.seen_at = act.at
 
 
 def cancel(session: Session, act: Actor, *, errand_id: str) -> ErrandView:
-    """Stop it. Raises `Conflict` where it is over, or must not be stopped.
+    """Cancel a task. Raise `Conflict` if it has ended or cannot be cancelled.
 
-    A worker that has it notices when it next gives word, at the latest when it wants to finish.
+    A worker running the task notices at its next progress report, or at the latest when it tries to commit.
     """
     row = _own(session, act, errand_id, lock=True)
     if row.ended_at is not None:

@@ -1,4 +1,4 @@
-"""Pages of one's own errands, and what the frame of every page says of them."""
+"""Pages for a user's background tasks, and the task notices shown in the base template."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _TOLD = "errands-told"
 
 @bp.app_template_global("errand_counts")
 def counts(errand: ErrandView) -> LazyMessage | None:
-    """How much of the current step is done, in its unit; None where nothing is counted."""
+    """Return the current step's progress in its unit, or None if the step has no count."""
     step = errand.current
     if step is None or step.unit is None or errand.total is None:
         return None
@@ -47,12 +47,12 @@ def counts(errand: ErrandView) -> LazyMessage | None:
     return msg("%(done)s of %(total)s files", done=done, total=total)
 
 
-# --- pages ----------------------------------------------------------------------------------------
+# --- Pages ---
 
 
 @route(bp, "/work", Permission.errand_use)
 def index() -> ResponseReturnValue:
-    """What one has asked for of late."""
+    """List the user's recent tasks."""
     return render_template(
         "errands/index.html", errands=db.read(service.mine, current_actor()), states=STATE_WORDS
     )
@@ -60,12 +60,12 @@ def index() -> ResponseReturnValue:
 
 @route(bp, "/work/<errand_id>", Permission.errand_use)
 def show(errand_id: str) -> ResponseReturnValue:
-    """How far it is; after its end, what came of it and where it leads."""
+    """Show a task's progress or, once it has ended, its result and next link."""
     act = current_actor()
-    found = db.read(service.errand, act, errand_id=errand_id)
+    task = db.read(service.errand, act, errand_id=errand_id)
     return render_template(
         "errands/show.html",
-        errand=found,
+        errand=task,
         states=STATE_WORDS,
         now=act.at,
         kept=get_hooks().read_retention_period("files"),
@@ -74,33 +74,37 @@ def show(errand_id: str) -> ResponseReturnValue:
 
 @route(bp, "/work/<errand_id>/file", Permission.errand_use)
 def file(errand_id: str) -> ResponseReturnValue:
-    """The file that was made."""
-    found = db.read(service.file_of, current_actor(), errand_id=errand_id)
-    data = cast("Files", current_app.extensions["rensho-passing"]).get(found.digest)
+    """Download the task's result file."""
+    task_file = db.read(service.file_of, current_actor(), errand_id=errand_id)
+    data = cast("Files", current_app.extensions["rensho-passing"]).get(task_file.digest)
     return send_file(
-        io.BytesIO(data), mimetype=found.mimetype, as_attachment=True, download_name=found.name, max_age=0
+        io.BytesIO(data),
+        mimetype=task_file.mimetype,
+        as_attachment=True,
+        download_name=task_file.name,
+        max_age=0,
     )
 
 
 @route(bp, "/work/<errand_id>/seen", Permission.errand_use, methods=("POST",))
 def seen(errand_id: str) -> ResponseReturnValue:
-    """The end was on the screen."""
+    """Record that the user has seen the task's result."""
     db.run(service.seen, current_actor(), errand_id=errand_id)
     return "", 204
 
 
 @route(bp, "/work/<errand_id>/stop", Permission.errand_use, methods=("POST",))
 def stop(errand_id: str) -> ResponseReturnValue:
-    """Stop it, where that does no harm."""
+    """Cancel the task, if it allows that."""
     db.run(service.cancel, current_actor(), errand_id=errand_id)
     return flash_and_redirect(msg("You stopped this. Nothing was changed."), ".show", errand_id=errand_id)
 
 
-# --- the frame of every page ----------------------------------------------------------------------
+# --- Base template ---
 
 
 def _unseen() -> tuple[ErrandView, ...]:
-    """The person's errands that run, or whose end was not seen: asked for once a request."""
+    """Return the user's tasks that are unfinished or whose result is unseen, cached per request."""
     if not current_user.is_authenticated or signed_in().seat_id is None:
         return ()
     if "errands_unseen" not in g:
@@ -110,22 +114,23 @@ def _unseen() -> tuple[ErrandView, ...]:
 
 @bp.app_template_global("work_in_progress")
 def work_in_progress() -> tuple[ErrandView, ...]:
-    """The person's errands that wait or run; for the frame."""
-    return tuple(one for one in _unseen() if one.is_open)
+    """Return the user's waiting and running tasks, for the base template."""
+    return tuple(task for task in _unseen() if task.is_open)
 
 
 @bp.app_template_global("work_notices")
 def work_notices() -> tuple[ErrandView, ...]:
-    """Errands that have ended since the last page, each told once in a browser.
+    """Return the tasks that have ended since the last page view, each once per browser.
 
-    Which were told is kept in the browser's cookie, like every notice: a GET changes nothing of ours.
+    As with other notices, the session cookie records which were shown, so a GET changes nothing on the
+    server.
     """
-    if "X-Looks-Again" in request.headers:  # our own script, which shows the progress alone
+    if "X-Looks-Again" in request.headers:  # A polling request, which displays only the progress.
         return ()
-    ended = [one for one in _unseen() if not one.is_open]
-    told = set(session.get(_TOLD, []))
-    new = [one for one in ended if one.id[:12] + one.id[-6:] not in told]
+    ended = [task for task in _unseen() if not task.is_open]
+    notified = set(session.get(_TOLD, []))
+    new = [task for task in ended if task.id[:12] + task.id[-6:] not in notified]
     if new:
-        session[_TOLD] = [one.id[:12] + one.id[-6:] for one in ended]
-    here = (request.view_args or {}).get("errand_id")
-    return tuple(one for one in new if one.id != here)
+        session[_TOLD] = [task.id[:12] + task.id[-6:] for task in ended]
+    current_task_id = (request.view_args or {}).get("errand_id")
+    return tuple(task for task in new if task.id != current_task_id)

@@ -1,4 +1,4 @@
-"""Errands of a test's own: people with addresses, a worker, files in a folder."""
+"""Fixtures for background task tests: people with email addresses, a worker and a file store."""
 
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
@@ -27,7 +27,11 @@ AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
 @dataclass
 class Place:
-    """``one`` and ``other`` are of two companies, ``staff`` of the association, ``colleague`` of one's own."""
+    """The actors and file store of a task test.
+
+    ``one`` and ``other`` belong to different companies, ``colleague`` to the same company as ``one``, and
+    ``staff`` to the association.
+    """
 
     one: Actor
     colleague: Actor
@@ -38,12 +42,12 @@ class Place:
     work: object = None
 
     def ask(self, act: Actor, key: str = "k", **kw) -> str:
-        what = {
+        options = {
             "kind": "test", "title": msg("Read “%(name)s”", name="works.csv"), "payload": {"n": 3},
             "steps": (Step(msg("Read the file"), 1), Step(msg("Check every row"), 3, Unit.rows)),
             "onward": NextLink("/campaigns", msg("To your works")), **kw,
         }  # fmt: skip
-        return db.run(tasks.ask, act, key=key, **what)
+        return db.run(tasks.ask, act, key=key, **options)
 
     def see(self, act: Actor, errand_id: str) -> tasks.ErrandView:
         return db.read(tasks.errand, act, errand_id=errand_id)
@@ -69,11 +73,11 @@ class Place:
 
 def make_place(files: FileStore) -> Place:
     members = [new_id(), new_id()]
-    one, colleague = (make_act(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
+    owner, colleague = (make_act(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
     other, staff = make_act(Role.contributor, member_id=members[1], at=AT), make_act(Role.auditor, at=AT)
 
     def rows(session, _act) -> None:
-        for number, act in enumerate((one, colleague, other, staff)):
+        for number, act in enumerate((owner, colleague, other, staff)):
             insert(
                 session, "person", id=act.person_id, name=act.person_name, email=f"p{number}@member.example",
                 email_key=f"p{number}@member.example", language="ja" if number == 2 else "en", disabled_at=None,
@@ -82,7 +86,7 @@ def make_place(files: FileStore) -> Place:
             insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
 
     db.run(rows, system_actor(AT))
-    return Place(one, colleague, other, staff, files)
+    return Place(owner, colleague, other, staff, files)
 
 
 @pytest.fixture
