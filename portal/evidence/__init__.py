@@ -1,1 +1,1 @@
-"""Exhibits: observed outputs, each a file or an address with time and digest."""
+"""Exhibits: observed outputs, each recorded as a file or URL with its capture time and digest."""

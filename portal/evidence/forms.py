@@ -1,4 +1,4 @@
-"""Forms of the exhibits."""
+"""Forms for adding exhibits."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _WITH_SECONDS = "%Y-%m-%dT%H:%M:%S"
 
 
 class ExhibitForm(Form):
-    """An observed output."""
+    """The form for one exhibit."""
 
     title_en = StringField(_l("Title in English"), validators=[Optional(), Length(max=300)])
     title_ja = StringField(_l("Title in Japanese"), validators=[Optional(), Length(max=300)])
@@ -39,7 +39,7 @@ class ExhibitForm(Form):
 
     @property
     def values(self) -> dict[str, Any]:
-        """What was typed and chosen, as `service.add` takes it."""
+        """The submitted values, as keyword arguments for `service.add_exhibit`."""
         return {
             "title": {"en": self.title_en.data or "", "ja": self.title_ja.data or ""},
             "note": {"en": self.note_en.data or "", "ja": self.note_ja.data or ""},
@@ -55,14 +55,14 @@ class ExhibitForm(Form):
 
 
 class RowForm(ExhibitForm):
-    """One of several exhibits on a page, whose one token is the page's."""
+    """One exhibit on the bulk upload page. The page's form carries the only CSRF token."""
 
     class Meta(ExhibitForm.Meta):
         csrf = False
 
     captured_at = DateTimeLocalField(
         _l("Captured at"),
-        # What a brief says has seconds, and a browser keeps them only where they may be typed.
+        # Times in a brief include seconds, which browsers keep only if the input allows them.
         format=[_WITH_SECONDS, "%Y-%m-%dT%H:%M"],
         validators=[InputRequired(_l("Say when it was captured.")), validate_year],
         render_kw={"step": "1"},
@@ -70,18 +70,18 @@ class RowForm(ExhibitForm):
 
     @property
     def is_given(self) -> bool:
-        """Whether a file was chosen for it."""
+        """Whether a file was chosen."""
         return bool(self.file.data)
 
     @property
     def is_begun(self) -> bool:
-        """Whether anything was typed or chosen."""
-        not_typed = {self.file.name, self.pictured.name}  # the latter is ticked from the beginning
+        """Whether the user has filled in any field."""
+        not_typed = {self.file.name, self.pictured.name}  # `pictured` is ticked by default.
         return self.is_given or any(field.data for field in self if field.name not in not_typed)
 
     @classmethod
     def of(cls, prefix: str, described: Described | None) -> RowForm:
-        """The row under *prefix*, filled in as the exhibit is *described* unless it was sent."""
+        """Build the form with *prefix*, prefilled from *described* unless it was submitted."""
         if described is None:
             return cls(prefix=prefix)
         title, note = described.title, described.note

@@ -1,4 +1,4 @@
-"""Exhibits. Private to this room; an exhibit is written once."""
+"""Database model for exhibits, which are append-only. Private to this package."""
 
 from __future__ import annotations
 

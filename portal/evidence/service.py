@@ -1,4 +1,4 @@
-"""Adding exhibits and reading them."""
+"""Add, list and search exhibits."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ from portal.lib.storage.store import FileStore
 
 MAX_BYTES = 50 << 20
 PRINTED = (900, 600)
-"""Pixels at most of the picture that a letter prints of an exhibit; it is 95 mm wide there."""
+"""Maximum pixel size of an exhibit's image in a letter, where it is printed 95 mm wide."""
 
 
 @dataclass(frozen=True)
 class ExhibitView:
-    """One exhibit; texts by language, times UTC, ``size`` in bytes."""
+    """An exhibit. Texts are keyed by language, times are UTC and ``size`` is in bytes."""
 
     id: str
     campaign_id: str
@@ -50,7 +50,7 @@ class ExhibitView:
 
 @dataclass(frozen=True)
 class Described:
-    """What a letter's brief says of an exhibit that nobody has entered yet; ``sha256`` where it is known."""
+    """An exhibit that a letter's brief describes but nobody has added yet. ``sha256`` is optional."""
 
     number: int
     title: Mapping[str, str]
@@ -81,11 +81,13 @@ def add(
     still: bytes | None = None,
     pictured: bool = True,
 ) -> ExhibitView:
-    """Add an exhibit; its file is on disk before the row is committed.
+    """Add an exhibit. Its file is stored before the row is committed.
 
-    It is the next one, or has the *number* under which a letter names it. The same once more (file, time,
-    title) adds nothing: a form that is sent twice. Raises `ValidationError`, also for another file than *sha256*.
-    The letter shows *still*, else the file itself if it is a picture; nothing unless *pictured*.
+    The exhibit gets the next free number, or the *number* by which a letter cites it. The call is idempotent
+    for the same file, capture time and title, so a form submitted twice adds nothing. If *pictured*, the
+    letter shows *still*, or else the file itself if it is an image.
+
+    Raise `ValidationError` for invalid input, including a file that does not match *sha256*.
     """
     require_permission(act, Permission.exhibit_add)
     campaigns.get(session, act, campaign_id)
@@ -99,17 +101,17 @@ def add(
         raise ValidationError(problems)
     campaigns.lock_campaign(session, campaign_id)
     title = {key: text.strip() for key, text in title.items() if text.strip()}
-    there = session.scalars(sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id)).all()
-    for one in there:
-        if (one.sha256, one.captured_at, one.title) == (digest, captured_at, title):
-            return _view(one)
-    taken = {one.number for one in there}
-    if number in taken:
+    existing = session.scalars(sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id)).all()
+    for other in existing:
+        if (other.sha256, other.captured_at, other.title) == (digest, captured_at, title):
+            return _view(other)
+    used_numbers = {other.number for other in existing}
+    if number in used_numbers:
         raise ValidationError(
             [FieldError("file", msg("Somebody else has entered exhibit %(n)s meanwhile.", n=number))]
         )
     if number is None:
-        number = max(taken, default=0) + 1
+        number = max(used_numbers, default=0) + 1
     printed = reduced(still or data) if pictured else None
     row = Exhibit(
         id=new_id(),
@@ -161,7 +163,7 @@ def _no_picture() -> Iterator[FieldError]:
 
 
 def reduced(data: bytes) -> bytes | None:
-    """The picture in a file as a letter prints it; None if the file is no picture."""
+    """Return the image scaled down for printing in a letter, or None if *data* is not an image."""
     try:
         return photograph(data, PRINTED)
     except Unusable:
@@ -169,7 +171,7 @@ def reduced(data: bytes) -> bytes | None:
 
 
 def _kept(files: FileStore, picture: bytes | None) -> dict[str, Any] | None:
-    """What a record says of the picture, which is on disk when this returns."""
+    """Store the image and return its metadata for the letter's record."""
     if picture is None:
         return None
     files.put(picture)
@@ -177,7 +179,7 @@ def _kept(files: FileStore, picture: bytes | None) -> dict[str, Any] | None:
 
 
 def exhibits(session: Session, campaign_id: str) -> tuple[ExhibitView, ...]:
-    """All exhibits of a campaign by number. Access is the caller's."""
+    """Return all exhibits of a campaign, ordered by number. The caller checks access."""
     rows = session.scalars(
         sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id).order_by(Exhibit.number)
     )
@@ -185,14 +187,17 @@ def exhibits(session: Session, campaign_id: str) -> tuple[ExhibitView, ...]:
 
 
 def list_exhibits(session: Session, act: Actor, *, campaign_id: str) -> tuple[ExhibitView, ...]:
-    """The exhibits, for staff and members that take part; `NotFound` for everybody else."""
+    """Return a campaign's exhibits. Raise `NotFound` unless the actor is staff or a participant."""
     require_permission(act, Permission.exhibit_read)
     _require_part(session, act, campaign_id)
     return exhibits(session, campaign_id)
 
 
 def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[ExhibitView, ...]:
-    """The exhibits whose title, note, product or file has *words*: of all campaigns, or a member's."""
+    """Search exhibits for *words* in the title, note, product and file name.
+
+    Staff search all campaigns; a member searches those it has joined.
+    """
     require_permission(act, Permission.exhibit_read)
     query = sa.select(Exhibit).order_by(Exhibit.id.desc())
     if not act.is_staff:
@@ -204,12 +209,12 @@ def find(session: Session, act: Actor, *, words: normalization.Words) -> tuple[E
 
 
 def kept_of(view: ExhibitView) -> str:
-    """What an exhibit is found by. Not stored: there are few, and their table takes no changes."""
+    """Return an exhibit's search text. It is not stored: exhibits are few, and append-only."""
     return normalization.kept((*view.title.values(), *view.note.values(), view.product or "", view.file_name))
 
 
 def exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:
-    """One exhibit, for staff and members that take part; `NotFound` for everybody else."""
+    """Return an exhibit. Raise `NotFound` unless the actor is staff or a participant."""
     require_permission(act, Permission.exhibit_read)
     row = session.get(Exhibit, exhibit_id)
     if row is None:
@@ -219,7 +224,7 @@ def exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView:
 
 
 def _require_part(session: Session, act: Actor, campaign_id: str) -> None:
-    """Who was only asked, said no or left is not shown what the dispute rests on."""
+    """Hide the evidence from members that were only invited, have declined or have left."""
     campaigns.get(session, act, campaign_id)
     if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
         raise NotFound

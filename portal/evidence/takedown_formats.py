@@ -1,7 +1,7 @@
-"""Notices of infringement, in the forms that two who take many of them read. Pure.
+"""Write copyright takedown notices in the formats of Google and the Lumen database.
 
-They say what the portal knows: which works, whose they are, and where outputs were seen. What only the
-sender can say (`LEFT_OPEN`) stays empty.
+A notice contains what the portal knows: the works, their owner, and the URLs where outputs were seen. Fields
+that only the sender can supply (`SENDER_FIELDS`) are left empty.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from portal.works.fields.work import KIND_WORDS, WorkRow
 from portal.works.formats.tdmrep import zipped
 
 MOST_BYTES: Final = 1_000_000
-"""Google takes files of at most 1 MB."""
+"""Google accepts files of at most 1 MB."""
 LEFT_OPEN: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
     "lumen": (
         msg("Title and subject of the notice"),
@@ -27,12 +27,12 @@ LEFT_OPEN: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
     ),
     "google": (msg("Your name and address, the statements and the signature, which the web form asks for"),),
 }
-"""What the sender has to add, by form."""
+"""What the sender must add, by notice format."""
 
 
 @dataclass(frozen=True)
 class Shown:
-    """A work, and the addresses where outputs that show it were seen."""
+    """A work and the URLs of the outputs that show it."""
 
     work: WorkRow
     addresses: tuple[str, ...]
@@ -40,7 +40,7 @@ class Shown:
 
 @dataclass(frozen=True)
 class Notice:
-    """A file to take along."""
+    """A takedown notice as a file to download."""
 
     name: str
     mimetype: str
@@ -48,9 +48,10 @@ class Notice:
 
 
 def written(form: str, shown: Sequence[Shown], holder: str, country: str) -> Notice:
-    """The notice in the form ``google``, or in that of Lumen; in several files, where Google needs them.
+    """Write a notice in Google's format if *form* is ``google``, otherwise in Lumen's.
 
-    *holder* owns the works, *country* is its ISO 3166-1 code.
+    A Google notice that needs several files is zipped. *holder* is the owner of the works and *country* is
+    its ISO 3166-1 code.
     """
     if form != "google":
         return Notice("notice-lumen.json", "application/json", lumen(shown, holder, country))
@@ -62,17 +63,19 @@ def written(form: str, shown: Sequence[Shown], holder: str, country: str) -> Not
 
 
 def described(work: WorkRow) -> str:
-    """The work in one line: its titles, kind and year."""
-    others = dict.fromkeys(one for one in (work.title_ja, work.title_en, work.romanised) if one != work.title)
+    """Describe a work in one line: its titles, kind and year."""
+    others = dict.fromkeys(
+        title for title in (work.title_ja, work.title_en, work.romanised) if title != work.title
+    )
     named = [f"{work.title} ({' / '.join(filter(None, others))})" if any(others) else work.title]
     year = [str(work.year)] if work.year else []
     return " ".join(", ".join([*named, KIND_WORDS[work.kind].render("en"), *year]).split())
 
 
 def lumen(shown: Sequence[Shown], holder: str, country: str) -> bytes:
-    """A notice as the Lumen database takes it by its programming interface, without the sender's token.
+    """Write a notice as a request body for the Lumen API, without the sender's token.
 
-    The fields are those of ``notices_controller.rb`` in github.com/berkmancenter/lumendatabase.
+    The fields follow ``notices_controller.rb`` in github.com/berkmancenter/lumendatabase.
     """
     unknown = {"name": ""}
     notice: dict[str, Any] = {
@@ -82,12 +85,12 @@ def lumen(shown: Sequence[Shown], holder: str, country: str) -> bytes:
         "date_sent": "",
         "works_attributes": [
             {
-                "kind": KIND_WORDS[one.work.kind].render("en"),
-                "description": described(one.work),
-                "copyrighted_urls_attributes": [{"url": one.work.url}] if one.work.url else [],
-                "infringing_urls_attributes": [{"url": address} for address in one.addresses],
+                "kind": KIND_WORDS[infringed.work.kind].render("en"),
+                "description": described(infringed.work),
+                "copyrighted_urls_attributes": [{"url": infringed.work.url}] if infringed.work.url else [],
+                "infringing_urls_attributes": [{"url": address} for address in infringed.addresses],
             }
-            for one in shown
+            for infringed in shown
         ],
         "entity_notice_roles_attributes": [
             {
@@ -102,32 +105,32 @@ def lumen(shown: Sequence[Shown], holder: str, country: str) -> bytes:
 
 
 def google(shown: Sequence[Shown], most: int = MOST_BYTES) -> list[bytes]:
-    """Text files for Google's Trusted Copyright Removal Program, each of *most* bytes at most.
+    """Write text files for Google's Trusted Copyright Removal Program, each of at most *most* bytes.
 
-    For each work lines of description after ``#``, the last with its address, then the infringing addresses,
-    one a line (F. von Lohmann, Google, for the US Patent and Trademark Office's forum, May 2014). A work that
-    is cut in two is described in both files.
+    Each work has description lines that start with ``#``, the last giving its URL, followed by the infringing
+    URLs, one per line (F. von Lohmann, Google, for the US Patent and Trademark Office's forum, May 2014). A
+    work that is split across two files is described in both.
     """
     files = [b""]
-    for one in shown:
-        numbers = [str(number) for number in one.work.identifiers]
-        about = [described(one.work), *numbers, *([one.work.url] if one.work.url else [])]
-        head = "".join(f"# {line}\n" for line in about).encode()
-        begun = False
-        for address in one.addresses:
+    for infringed in shown:
+        numbers = [str(number) for number in infringed.work.identifiers]
+        about = [described(infringed.work), *numbers, *([infringed.work.url] if infringed.work.url else [])]
+        header = "".join(f"# {line}\n" for line in about).encode()
+        header_written = False
+        for address in infringed.addresses:
             line = f"{address}\n".encode()
-            if files[-1] and len(files[-1]) + len(line) + (0 if begun else len(head)) > most:
+            if files[-1] and len(files[-1]) + len(line) + (0 if header_written else len(header)) > most:
                 files.append(b"")
-                begun = False
-            files[-1] += line if begun else head + line
-            begun = True
+                header_written = False
+            files[-1] += line if header_written else header + line
+            header_written = True
     return [file for file in files if file]
 
 
 def quoted(texts: Sequence[str]) -> tuple[str, ...]:
-    """What stands in quotation marks in *texts*: where people describe an output, mostly titles."""
-    found = (match for text in texts for match in _QUOTED.findall(text))
-    return tuple(dict.fromkeys(next(filter(None, groups)).strip() for groups in found))
+    """Return the quoted phrases in *texts*. In descriptions of an output these are mostly titles."""
+    matches = (match for text in texts for match in _QUOTED.findall(text))
+    return tuple(dict.fromkeys(next(filter(None, groups)).strip() for groups in matches))
 
 
 _QUOTED: Final = re.compile(r"「([^「」]+)」|『([^『』]+)』|“([^“”]+)”|\"([^\"]+)\"")

@@ -1,6 +1,6 @@
-"""From exhibits and a member's submission to a notice.
+"""Build a takedown notice from exhibits and a member's submission.
 
-No table ties exhibits to works: whoever makes the notice says which shows which.
+No table links exhibits to works: the user who prepares the notice specifies which works each exhibit shows.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _ADDRESS: Final = re.compile(r"https?://\S+")
 
 @dataclass(frozen=True)
 class Suggested:
-    """An exhibit with an address, and titles of the submission that its own texts name."""
+    """An exhibit that has a URL, with the submitted titles that its texts quote."""
 
     exhibit: ExhibitView
     titles: tuple[str, ...]
@@ -38,17 +38,22 @@ class Suggested:
 def suggested(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> tuple[Suggested, ...]:
-    """The exhibits that a notice can name; those that were not seen at an address of the web are left out."""
+    """Return the exhibits that a notice can cite (those with a web URL), with suggested titles."""
     require_permission(act, Permission.exhibit_read)
-    found = service.list_exhibits(session, act, campaign_id=campaign_id)
-    of = [
-        (one, quoted([*one.title.values(), *one.note.values(), one.prompt or ""]))
-        for one in found
-        if _ADDRESS.fullmatch(one.url or "")
+    exhibits = service.list_exhibits(session, act, campaign_id=campaign_id)
+    quoted_titles = [
+        (exhibit, quoted([*exhibit.title.values(), *exhibit.note.values(), exhibit.prompt or ""]))
+        for exhibit in exhibits
+        if _ADDRESS.fullmatch(exhibit.url or "")
     ]
-    here = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    known = works.called(session, act, **here, names={title for _, titles in of for title in titles})
-    return tuple(Suggested(one, tuple(title for title in titles if known[title])) for one, titles in of)
+    scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
+    matches = works.called(
+        session, act, **scope, names={title for _, titles in quoted_titles for title in titles}
+    )
+    return tuple(
+        Suggested(exhibit, tuple(title for title in titles if matches[title]))
+        for exhibit, titles in quoted_titles
+    )
 
 
 def notice(
@@ -61,13 +66,18 @@ def notice(
     named: Mapping[str, str],
     form: str,
 ) -> Notice:
-    """A notice that the works which outputs show are the member's; *form* as for `notices.written`.
+    """Build a notice asserting that the works shown in the exhibits belong to the member.
 
-    *named* has for an exhibit's id the titles or numbers of works of the submission, one a line. Raises
-    `ValidationError` with a problem for each line that is not one work, or one that must not be named in public.
+    *named* maps an exhibit ID to titles or numbers of submitted works, one per line. *form* is as for
+    `takedown_formats.write_takedown_notice`.
+
+    Raise `ValidationError` with an error for each line that does not identify exactly one work, or identifies
+    one that may not be named in public.
     """
     require_permission(act, Permission.exhibit_read)
-    exhibits = {one.id: one for one in service.list_exhibits(session, act, campaign_id=campaign_id)}
+    exhibits = {
+        exhibit.id: exhibit for exhibit in service.list_exhibits(session, act, campaign_id=campaign_id)
+    }
     lines = [
         (exhibits[key], line.strip())
         for key, text in named.items()
@@ -77,21 +87,21 @@ def notice(
     ]
     if not lines:
         raise ValidationError([FieldError("", msg("Name at least one work that an exhibit shows."))])
-    here = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    found = works.called(session, act, **here, names={line for _, line in lines})
+    scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
+    matches = works.called(session, act, **scope, names={line for _, line in lines})
     not_owned = works.not_owned(session, campaign_id, member_id, submission_id)
-    whys = [(exhibit.id, _why_not(act, line, found[line], not_owned)) for exhibit, line in lines]
-    if problems := [FieldError(where, why) for where, why in whys if why is not None]:
+    rejections = [(exhibit.id, _why_not(act, line, matches[line], not_owned)) for exhibit, line in lines]
+    if problems := [FieldError(where, why) for where, why in rejections if why is not None]:
         raise ValidationError(problems)
     member = members.members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
     return written(
-        form, _together((found[line][0], exhibit) for exhibit, line in lines), name, member.country
+        form, _together((matches[line][0], exhibit) for exhibit, line in lines), name, member.country
     )
 
 
 def _together(pairs: Iterable[tuple[NumberedRow, ExhibitView]]) -> tuple[Shown, ...]:
-    """Each work once, in the order of the list, with the addresses of all exhibits that show it."""
+    """Return each work once, in list order, with the URLs of all exhibits that show it."""
     rows: dict[int, WorkRow] = {}
     addresses: dict[int, dict[str, None]] = {}
     for work, exhibit in pairs:
@@ -101,21 +111,21 @@ def _together(pairs: Iterable[tuple[NumberedRow, ExhibitView]]) -> tuple[Shown, 
 
 
 def _why_not(
-    act: Actor, line: str, found: tuple[NumberedRow, ...], not_owned: Mapping[int, bool]
+    act: Actor, line: str, matches: tuple[NumberedRow, ...], not_owned: Mapping[int, bool]
 ) -> LazyMessage | None:
-    if not found:
+    if not matches:
         return msg(
             "No work of the list is called “%(title)s”. Copy the title from the list, or give its number.",
             title=line,
         )
-    if len(found) > 1:
-        numbers = ", ".join(str(one.number) for one in found)
+    if len(matches) > 1:
+        numbers = ", ".join(str(work.number) for work in matches)
         return msg(
             "Several works are called “%(title)s”. Give the number of the one you mean: %(numbers)s.",
             title=line,
             numbers=numbers,
         )
-    unsettled = not_owned.get(found[0].number)
+    unsettled = not_owned.get(matches[0].number)
     if unsettled:
         return msg(
             "“%(title)s” also stands in another member’s list. Settle first how it is owned.", title=line
@@ -125,7 +135,7 @@ def _why_not(
             "“%(title)s” is not listed under this company. A notice names only works that are its own.",
             title=line,
         )
-    if act.is_staff and found[0].row.consent is not Listing.public:
+    if act.is_staff and matches[0].row.consent is not Listing.public:
         return msg(
             "“%(title)s” may not be listed publicly, and notices are published. Only the member can name it.",
             title=line,

@@ -1,4 +1,4 @@
-"""The room's blueprint, which each of its files of pages adds to, and what these files share."""
+"""The evidence blueprint and helpers shared by its views."""
 
 from __future__ import annotations
 
@@ -10,6 +10,6 @@ bp = Blueprint("evidence", __name__)
 
 
 def files() -> FileStore:
-    """Where the exhibits' files are kept."""
-    kept: FileStore = current_app.extensions["rensho-house"].files
-    return kept
+    """Return the store that holds the exhibits' files."""
+    store: FileStore = current_app.extensions["rensho-house"].files
+    return store

@@ -1,4 +1,4 @@
-"""Several exhibits on one page: those that a letter's brief describes only need their files."""
+"""Bulk upload of exhibits. Those that a letter's brief describes need only their files."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ from portal.web.hooks import get_hooks
 from portal.web.responses import flash_and_redirect
 
 EMPTY: Final = 4
-"""Rows that are offered where no brief describes any."""
+"""Number of blank rows shown when no brief describes any exhibits."""
 
 
 @dataclass
 class Row:
-    """One exhibit of the page: its fields, what the brief says of it, and what kept it from being added."""
+    """One exhibit on the page: its form, its description in the brief, and any errors."""
 
     form: RowForm
     described: Described | None = None
@@ -42,17 +42,17 @@ class Row:
         return bool(self.problems or self.form.errors)
 
     def add(self, act: Actor, campaign_id: str) -> int | None:
-        """Add it in a transaction of its own, so that what is wrong in one row loses no other.
+        """Add the exhibit and return its number, or None if it was not added.
 
-        Its number; None if it was not added.
+        Each row has its own transaction, so an error in one row does not lose the others.
         """
         if not self.form.validate():
             return None
-        known = self.described
-        asked = {"number": known.number, "sha256": known.sha256} if known else {}
-        given = {**self.form.values, **asked}
+        expected = self.described
+        expected_values = {"number": expected.number, "sha256": expected.sha256} if expected else {}
+        values = {**self.form.values, **expected_values}
         try:
-            return db.run(service.add, act, campaign_id=campaign_id, files=files(), **given).number
+            return db.run(service.add, act, campaign_id=campaign_id, files=files(), **values).number
         except ValidationError as error:
             self.problems = error.problems
             return None
@@ -60,7 +60,7 @@ class Row:
 
 @route(bp, "/campaigns/<campaign_id>/exhibits/several", Permission.exhibit_add, methods=("GET", "POST"))
 def several(campaign_id: str) -> ResponseReturnValue:
-    """Add the exhibits that the letter's brief describes, or several others, at once."""
+    """Add several exhibits at once: those that the letter's brief describes, or any others."""
     act, form = current_actor(), Form()
     campaign = db.read(campaigns.get, act, campaign_id)
     rows, added = _rows(act, campaign_id), list[int]()
@@ -88,17 +88,17 @@ def several(campaign_id: str) -> ResponseReturnValue:
 def _rows(act: Actor, campaign_id: str) -> list[Row]:
     described = db.read(get_hooks().list_missing_exhibits, act, campaign_id)
     if described:
-        return [Row(RowForm.of(f"exhibit{one.number}-", one), one) for one in described]
-    return [Row(RowForm.of(f"more{place}-", None)) for place in range(1, EMPTY + 1)]
+        return [Row(RowForm.of(f"exhibit{expected.number}-", expected), expected) for expected in described]
+    return [Row(RowForm.of(f"more{position}-", None)) for position in range(1, EMPTY + 1)]
 
 
 def _said(added: Sequence[int]) -> LazyMessage:
     return msg_plural("%(n)s exhibit is added.", "%(n)s exhibits are added.", len(added))
 
 
-def _onwards(campaign_id: str, said: LazyMessage) -> ResponseReturnValue:
-    """Back to the draft from which one was sent here, else to the exhibits."""
+def _onwards(campaign_id: str, message: LazyMessage) -> ResponseReturnValue:
+    """Redirect to the draft that the user came from, or else to the list of exhibits."""
     letter_id = request.args.get("letter")
     if letter_id:
-        return flash_and_redirect(said, "drafting.edit", letter_id=letter_id)
-    return flash_and_redirect(said, "evidence.index", campaign_id=campaign_id)
+        return flash_and_redirect(message, "drafting.edit", letter_id=letter_id)
+    return flash_and_redirect(message, "evidence.index", campaign_id=campaign_id)

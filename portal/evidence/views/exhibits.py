@@ -1,4 +1,4 @@
-"""Pages of the exhibits."""
+"""Pages to list, add and download exhibits, and to prepare takedown notices."""
 
 from __future__ import annotations
 
@@ -27,30 +27,30 @@ from portal.web.responses import as_file, flash_and_redirect
 
 
 def _notice_form(suggested: Sequence[takedowns.Suggested]) -> Form:
-    """A field for each exhibit, under its id: the works that it shows."""
+    """Build a form with a field per exhibit, named by its ID, for the works that it shows."""
 
     class NoticeForm(Form):
         pass
 
-    for one in suggested:
-        label = _("Exhibit %(number)s", number=one.exhibit.number)
+    for suggestion in suggested:
+        label = _("Exhibit %(number)s", number=suggestion.exhibit.number)
         field = TextAreaField(
-            f"{label}: {text_in(one.exhibit.title, language())}",
-            default="\n".join(one.titles),
+            f"{label}: {text_in(suggestion.exhibit.title, language())}",
+            default="\n".join(suggestion.titles),
             validators=[Optional(), Length(max=10_000)],
-            description=one.exhibit.url or "",
+            description=suggestion.exhibit.url or "",
         )
-        setattr(NoticeForm, one.exhibit.id, field)
+        setattr(NoticeForm, suggestion.exhibit.id, field)
     return NoticeForm()
 
 
 @route(bp, "/campaigns/<campaign_id>/exhibits", Permission.exhibit_read)
 def index(campaign_id: str) -> ResponseReturnValue:
-    """The campaign's exhibits."""
+    """List the campaign's exhibits."""
     act = current_actor()
-    found = db.read(service.list_exhibits, act, campaign_id=campaign_id)
+    exhibits = db.read(service.list_exhibits, act, campaign_id=campaign_id)
     campaign = db.read(campaigns.get, act, campaign_id)
-    return render_template("evidence/index.html", campaign=campaign, exhibits=found)
+    return render_template("evidence/index.html", campaign=campaign, exhibits=exhibits)
 
 
 @route(bp, "/campaigns/<campaign_id>/exhibits/new", Permission.exhibit_add, methods=("GET", "POST"))
@@ -75,7 +75,7 @@ def new(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/exhibits/<exhibit_id>/file", Permission.exhibit_read)
 def file(exhibit_id: str) -> ResponseReturnValue:
-    """An exhibit's file, always as a download: it may be anything."""
+    """Send an exhibit's file, always as an attachment because its content is untrusted."""
     exhibit = db.read(service.exhibit, current_actor(), exhibit_id=exhibit_id)
     data = io.BytesIO(files().get(exhibit.sha256))
     return send_file(
@@ -94,18 +94,20 @@ def file(exhibit_id: str) -> ResponseReturnValue:
     methods=("GET", "POST"),
 )
 def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
-    """A notice of infringement to take along, from exhibits and the works of a submission."""
+    """Prepare and download a takedown notice from exhibits and the works of a submission."""
     act = current_actor()
-    here = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    suggested = db.read(takedowns.suggested, act, **here)
+    scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
+    suggested = db.read(takedowns.suggested, act, **scope)
     form = _notice_form(suggested)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        fields = [form[one.exhibit.id] for one in suggested]
-        # What is filled in for an exhibit that was not on the screen is not taken.
+        fields = [form[suggestion.exhibit.id] for suggestion in suggested]
+        # Ignore prefilled values for exhibits that were not on the submitted page.
         named = {field.name: field.data or "" for field in fields if field.raw_data}
         try:
-            return _sent(db.read(takedowns.notice, act, **here, named=named, form=request.form.get("do", "")))
+            return _sent(
+                db.read(takedowns.notice, act, **scope, named=named, form=request.form.get("do", ""))
+            )
         except ValidationError as error:
             problems = error.problems
     names = db.read(lambda s, _a: members.member_names(s, [member_id]), act)[member_id]
@@ -117,7 +119,7 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
         problems=problems,
         names=names,
         left_open=takedown_formats.LEFT_OPEN,
-        **here,
+        **scope,
     )
     return page, 422 if form.errors or problems else 200
 
