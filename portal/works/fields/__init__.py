@@ -1,1 +1,1 @@
-"""One work: columns, cells, identifiers; no I/O."""
+"""The fields of a work: columns, cell parsers, identifiers and validation. No database access."""

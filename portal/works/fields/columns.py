@@ -1,4 +1,4 @@
-"""The columns of a works list: their names in Japanese and English, and how a file's are told. Pure."""
+"""The columns of a works list, their English and Japanese headers, and header detection in files."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from portal.works.fields.identifiers import NAMES, Scheme
 
 
 class Column(StrEnum):
-    """What a column of a works list can hold."""
+    """A field that a column of a works list can hold."""
 
     code = "code"
     title_main = "title"
@@ -86,33 +86,41 @@ HEADINGS: Final[Mapping[Column, tuple[str, str]]] = {
     Column.reservation: ("Reserved where", "留保の表示場所"),
     **{Column(scheme.value): (NAMES[scheme], NAMES[scheme]) for scheme in Scheme},
 }
-"""How our own template and exports name each column: (English, Japanese)."""
+"""The header of each column in the template and in exports, as (English, Japanese)."""
 
 _WORDS: Final = tomllib.loads(Path(__file__).with_name("words.toml").read_text(encoding="utf-8"))
 
 
 def words(table: str) -> Mapping[str, str]:
-    """Which value each known word of a table of ``words.toml`` stands for."""
-    return {normalize_header(word): value for value, known in _WORDS[table].items() for word in known.split()}
+    """Map each normalized synonym in a table of ``words.toml`` to its value."""
+    return {
+        normalize_header(word): value
+        for value, synonyms in _WORDS[table].items()
+        for word in synonyms.split()
+    }
 
 
 def normalize_header(text: str) -> str:
-    """*text* as it is looked up: NFKC, without case, spaces and punctuation (unless it is nothing else)."""
+    """Normalize *text* for lookup: apply NFKC, fold case, and remove spaces and punctuation.
+
+    Text that consists only of punctuation keeps it.
+    """
     normal = unicodedata.normalize("NFKC", text).casefold()
     return re.sub(r"[\W_]", "", normal) or normal.strip()
 
 
 _KNOWN: Final = {word: Column(value) for word, value in words("columns").items()}
 LOOK_AT: Final = 25
-"""Rows at the top in which the column names are looked for; above them stand titles and remarks."""
+"""Number of leading rows searched for the header, which may have captions and notes above it."""
 
 
 @dataclass(frozen=True)
 class ColumnMapping:
-    """Which column of the file is which: ``columns`` by position (None: not taken), ``names`` as in the file.
+    """The mapping from a file's columns to work fields.
 
-    ``row`` is the index of the row of names, -1 where there is none. ``guessed`` are the positions of the
-    columns whose values say what they are, for their names do not.
+    ``columns`` gives the field at each position (None if ignored) and ``names`` the headers as written.
+    ``row`` is the index of the header row, or -1 if there is none. ``guessed`` holds the positions detected
+    from their values rather than their headers.
     """
 
     row: int
@@ -122,72 +130,72 @@ class ColumnMapping:
 
     @property
     def taken(self) -> tuple[tuple[str, Column], ...]:
-        """The columns that are read, as (name in the file, what it holds)."""
+        """The imported columns, as (header, field) pairs."""
         return tuple((n, c) for n, c in zip(self.names, self.columns, strict=True) if c is not None)
 
     @property
     def left_out(self) -> tuple[str, ...]:
-        """The names of the columns that nothing is read from."""
+        """The headers of the ignored columns."""
         return tuple(n for n, c in zip(self.names, self.columns, strict=True) if c is None and n)
 
     @property
     def names_title(self) -> bool:
-        """Whether a column says by its name that it holds a title."""
+        """Whether a title column was identified by its header rather than guessed."""
         return any(
-            column in TITLES and place not in self.guessed for place, column in enumerate(self.columns)
+            column in TITLES and position not in self.guessed for position, column in enumerate(self.columns)
         )
 
     @property
     def has_title(self) -> bool:
-        """Whether some column holds a title; without one there are no works."""
+        """Whether any column holds a title. No works can be read without one."""
         return any(title in self.columns for title in TITLES)
 
 
 Remembered = Mapping[str, Column | None]
-"""What somebody has said about columns before, by `normalize_header` name; None: not to be read."""
+"""Saved column choices, keyed by `normalize_header` name. None means that the column is ignored."""
 
 
 def column_of(name: str) -> Column | None:
-    """What a column called *name* holds; names in two languages (``題名 / Title``) are understood."""
+    """Return the field for the header *name*, which may be bilingual (``題名 / Title``), or None."""
     normal = unicodedata.normalize("NFKC", name)
     without_brackets = re.sub(r"[(\[【「〔].*?[)\]】」〕]", "", normal)
     for text in (normal, without_brackets, *re.split(r"[/|\n]", without_brackets)):
-        found = _KNOWN.get(normalize_header(text))
-        if found is not None:
-            return found
+        column = _KNOWN.get(normalize_header(text))
+        if column is not None:
+            return column
     return None
 
 
 def find_mapping(rows: Sequence[Sequence[str]], remembered: Remembered | None = None) -> ColumnMapping | None:
-    """The row of column names among the first 25, and what each holds; None if no row names a title.
+    """Find the header row among the first 25 and map its columns. Return None if none names a title.
 
-    What is *remembered* of a name counts before what the name says. Where two columns hold the same, the
-    first is taken.
+    Saved choices in *remembered* take precedence over the built-in headers. If two columns map to the same
+    field, the first is used.
     """
     best: ColumnMapping | None = None
     for number, row in enumerate(rows[:LOOK_AT]):
-        found = mapping_of(number, row, rows[number - 1] if number else (), remembered)
-        if not found.has_title:
+        mapping = mapping_of(number, row, rows[number - 1] if number else (), remembered)
+        if not mapping.has_title:
             continue
-        # Names that are merged over two rows stand in both; the works begin below.
-        if best is None or len(found.taken) > len(best.taken) or found.names == best.names:
-            best = found
+        # Headers merged over two rows appear in both. Take the lower row, as the data starts below it.
+        if best is None or len(mapping.taken) > len(best.taken) or mapping.names == best.names:
+            best = mapping
     return best
 
 
 def mapping_of(
     number: int, row: Sequence[str], above: Sequence[str] = (), remembered: Remembered | None = None
 ) -> ColumnMapping:
-    """What the columns hold if *row* has their names; a name alone may need the heading *above* it."""
+    """Map the columns using *row* as the header. An unknown name is retried with the cell *above*."""
     columns: list[Column | None] = []
-    for place, name in enumerate(row):
+    for position, name in enumerate(row):
         column = None
         if 0 < len(name) <= _LONGEST_NAME:
             if remembered and normalize_header(name) in remembered:
                 column = remembered[normalize_header(name)]
             else:
                 column = column_of(name) or (
-                    column_of(f"{above[place]} {name}") if place < len(above) else None
+                    column_of(f"{above[position]} {name}") if position < len(above) else None
                 )
         columns.append(None if column in columns else column)
     return ColumnMapping(number, tuple(name.strip() for name in row), tuple(columns))

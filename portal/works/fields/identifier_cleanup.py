@@ -1,6 +1,6 @@
-"""What people write around the number of an identifier: its name, its register's address, notes. Pure.
+"""Strip the text around an identifier: scheme names, registry URLs and notes.
 
-Schemes go by the names of `portal.works.fields.identifiers.Scheme`.
+Schemes are named by the values of `portal.works.fields.identifiers.IdentifierScheme`.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Final
 
 
 def scheme_of(text: str) -> str | None:
-    """The scheme whose name or address stands in front."""
+    """Return the scheme whose name or URL prefixes *text*, or None."""
     for scheme, named in _NAMED.items():
         if named.match(text) or (scheme in _ADDRESSES and _ADDRESSES[scheme].match(text)):
             return scheme
@@ -20,31 +20,31 @@ def scheme_of(text: str) -> str | None:
 
 
 def number_in(scheme: str, text: str) -> str:
-    """*text* in Unicode's form NFKC, without what stands before and behind the number."""
+    """Normalize *text* to NFKC and strip what precedes and follows the number."""
     text = unicodedata.normalize("NFKC", text).strip()
     if named := _NAMED[scheme].match(text):
         text = text[named.end() :]
     if scheme in {"doi", "eidr"}:
-        return _DOI_ADDRESS.sub("", text)  # brackets and all else may belong to it
+        return _DOI_ADDRESS.sub("", text)  # A DOI can contain brackets or any other character.
     if scheme in _ADDRESSES and (address := _ADDRESSES[scheme].match(text)):
         return re.split(r"-00$|[/?#]", text[address.end() :], maxsplit=1)[0]
     if scheme == "isbn":
         text = _BOOK_CODE.sub("", text)
     if text.endswith(".0") and text[:-2].isdecimal():
-        return text[:-2]  # what spreadsheets make of whole numbers
+        return text[:-2]  # Spreadsheets turn integers into floats.
     return _NOTE.sub("", text)
 
 
 def _named(names: str, about: str = r"code|number|no\.?|id") -> re.Pattern[str]:
-    """The printed name in front of a number: ``ISRC JP-…``, ``JANコード：49…``, ``urn:isbn:978…``."""
+    """Compile a pattern for a scheme prefix, as in ``ISRC JP-…``, ``JANコード：49…`` or ``urn:isbn:978…``."""
     return re.compile(rf"(?:urn:)?(?:{names})(?:作品)?(?:コード|番号|\s*(?:{about}))?[\s:=#]*", re.IGNORECASE)
 
 
 _NAMED: Final = {
     **{name: _named(name) for name in ("isan", "eidr", "doi", "issn", "ismn", "iswc", "isni", "grid")},
     "isbn": _named(r"isbn(?:(?:-1[03]|[\s(]*1[03](?![0-9]))桁?\)?)?"),
-    # With eight more characters ISRC belongs to the number (IS-RC0-12-34567 is Icelandic), and NO is Norway
-    # and ID Indonesia unless a whole number follows.
+    # "ISRC" followed by exactly eight characters is part of the number (IS-RC0-12-34567 is Icelandic). "NO"
+    # and "ID" mean Norway and Indonesia unless a complete number follows.
     "isrc": _named(
         r"isrc(?![0-9a-z][0-9]{7}$)", r"(?:code|number|no|id)(?=(?:[^\w(]*[0-9a-z]){12}(?![0-9a-z]))\.?"
     ),
@@ -67,7 +67,7 @@ _ADDRESSES: Final = {
         "madb": r"mediaarts-db\.(?:artmuseums|bunka)\.go\.jp/id/",
     }.items()
 }
-"""Web addresses that end in a number."""
+"""URL prefixes that are followed by an identifier."""
 _NOTE: Final = re.compile(r"[(\[【〔〈《「『](?!(?:[^0-9]{0,20}[0-9]){5})[^()]{1,20}[)\]】〕〉》」』]$")
 _BOOK_CODE: Final = re.compile(r"\sC[0-9]{4}(?:\s.*)?$")
-"""The subject and the price that are printed behind an ISBN in Japan: C9979 ¥400E."""
+"""The subject code and price printed after an ISBN in Japan: C9979 ¥400E."""

@@ -1,7 +1,8 @@
-"""Identifiers in their usual written forms, read quickly: a file of 100,000 rows has as many numbers. Pure.
+"""A fast path for identifiers in their usual formats, for imports of 100,000 rows.
 
-What is valid is decided in `portal.works.fields.identifiers`, mostly by python-stdnum. For texts of plain form the
-same is said here in a few microseconds, and nothing of any other text; a test compares the two.
+`portal.works.fields.identifiers` defines what is valid, mostly through python-stdnum. This module gives the
+same result for plainly formatted text in a few microseconds, and no result for any other text. A test
+compares the two.
 """
 
 from __future__ import annotations
@@ -18,13 +19,13 @@ from stdnum import isbn, isrc, numdb
 from stdnum.exceptions import InvalidChecksum
 
 Found = tuple[str, bool]
-"""The number in its usual written form, and whether a check character agreed."""
+"""The number in canonical form, and whether a check character was verified."""
 
 
 def read(scheme: str, text: str) -> Found | None:
-    """*text* as a number of *scheme*; None if it is not plainly written, which says nothing about it.
+    """Parse *text* as a number of *scheme*. Return None if the fast path cannot decide.
 
-    Raises `InvalidChecksum` if the form is right and the check character does not agree.
+    Raise `InvalidChecksum` if the format is valid but the check character is wrong.
     """
     reader = _READERS.get(scheme)
     if reader is None or len(text) > _LONGEST or not text.isascii():
@@ -39,17 +40,17 @@ def _bare(text: str) -> str:
     return text.replace("-", "").replace(" ", "").upper()
 
 
-# --- check characters -----------------------------------------------------------------------------
+# --- Check characters ---
 
 
 def _sum(weights: Iterable[int], modulus: int, rest: int = 0) -> Callable[[str], None]:
-    """Demands that the digits, each times its weight, leave *rest*. X is ten."""
+    """Return a validator: the digits' weighted sum modulo *modulus* must be *rest*. X counts as 10."""
     weights = tuple(weights)
-    wanted = (rest + ord("0") * sum(weights)) % modulus
+    expected = (rest + ord("0") * sum(weights)) % modulus
 
     def demand(digits: str) -> None:
-        # In ASCII ":" follows "9", so it counts ten.
-        if sum(map(mul, weights, digits.replace("X", ":").encode())) % modulus != wanted:
+        # ":" follows "9" in ASCII, so it counts as 10.
+        if sum(map(mul, weights, digits.replace("X", ":").encode())) % modulus != expected:
             raise InvalidChecksum
 
     return demand
@@ -62,7 +63,7 @@ _iswc10 = _sum((*range(1, 10), 1), 10, rest=-1)
 _mod_11_2 = _sum((pow(2, place, 11) for place in range(15, -1, -1)), 11, rest=1)
 
 State = list[Any]
-"""A state of ISO 7064 Mod 37,36: by the code of the next character, the state after it."""
+"""A state of the ISO 7064 Mod 37,36 automaton: the next state, indexed by character code."""
 
 
 def _states() -> list[State]:
@@ -87,11 +88,11 @@ def _mod_37_36(state: State) -> None:
         raise InvalidChecksum
 
 
-# --- the schemes ----------------------------------------------------------------------------------
+# --- Schemes ---
 
 
 def _digits(text: str, length: int) -> bool:
-    """Whether these are *length* digits, of which the last may be an X."""
+    """Return True if *text* is *length* digits, the last of which may be X."""
     return len(text) == length and (text.isdecimal() or (text[-1] == "X" and text[:-1].isdecimal()))
 
 
@@ -115,10 +116,10 @@ def _isbn(text: str) -> Found | None:
 
 @cache
 def _isbn_parts() -> tuple[list[str], list[tuple[int, int] | None]]:
-    """From which number on (without its check digit) the group and the registrant end where.
+    """Return ISBN range boundaries, and where the group and the registrant end in each range.
 
-    python-stdnum has the ranges of the International ISBN Agency; it is asked once for each of their edges,
-    for between two edges nothing changes. None: no such group or registrant.
+    Boundaries omit the check digit. python-stdnum has the ranges of the International ISBN Agency; it is
+    queried once per boundary, as nothing changes between two. None means an unassigned group or registrant.
     """
     edges = sorted({"0" * 12, *_edges("", numdb.get("isbn").prefixes)})
     ends: list[tuple[int, int] | None] = []
@@ -161,7 +162,7 @@ def _gtin(text: str) -> Found | None:
 
 
 _ISMN_REGISTRANT: Final = dict(zip("0123456789", (3, 4, 4, 4, 5, 5, 5, 6, 6, 7), strict=True))
-"""How many digits the publisher has, by the first of them (ISO 10957)."""
+"""The length of the publisher element, by its first digit (ISO 10957)."""
 
 
 def _ismn(text: str) -> Found | None:
@@ -177,12 +178,12 @@ _ISWC: Final = re.compile(r"T-?([0-9]{3})[.-]?([0-9]{3})[.-]?([0-9]{3})-?([0-9])
 
 
 def _iswc(text: str) -> Found | None:
-    found = _ISWC(text)
-    if found is None:
+    match = _ISWC(text)
+    if match is None:
         return None
-    one, two, three, last = found.groups()
-    _iswc10(one + two + three + last)
-    return f"T-{one}.{two}.{three}-{last}", True
+    first, second, third, last = match.groups()
+    _iswc10(first + second + third + last)
+    return f"T-{first}.{second}.{third}-{last}", True
 
 
 _EIDR: Final = re.compile(r"[0-9A-F]{20}[0-9A-Z]").fullmatch
@@ -200,7 +201,7 @@ _ISAN: Final = re.compile(r"[0-9A-F]{16}(?:[0-9A-F]{8}|[0-9A-Z](?:[0-9A-F]{8}[0-
 
 
 def _isan(text: str) -> Found | None:
-    """Of a number with a version the second check character covers all but the first."""
+    """Parse an ISAN. With a version, the second check character covers all but the first one."""
     bare = _bare(text)
     if not _ISAN(bare):
         return None
@@ -228,18 +229,18 @@ def _grid(text: str) -> Found | None:
     return f"A1-{bare[2:7]}-{bare[7:17]}-{bare[17]}", True
 
 
-# One that begins with ISRC may be Icelandic or have its name in front: that is not plain.
+# Leave numbers that start with "ISRC" to the slow path: it may be a prefix, or an Icelandic code.
 _ISRC: Final = re.compile(r"(?!ISRC)([A-Z]{2})([0-9A-Z]{3})([0-9]{2})([0-9]{5})").fullmatch
 
 
 def _isrc(text: str) -> Found | None:
-    found = _ISRC(_bare(text))
-    return ("-".join(found.groups()), False) if found and _is_country(found[1]) else None
+    match = _ISRC(_bare(text))
+    return ("-".join(match.groups()), False) if match and _is_country(match[1]) else None
 
 
 @cache
 def _is_country(code: str) -> bool:
-    """Whether python-stdnum knows the first two letters of an ISRC."""
+    """Return True if python-stdnum accepts *code* as the first two letters of an ISRC."""
     return isrc.is_valid(f"{code}A000000000")
 
 

@@ -1,13 +1,12 @@
-"""Identifiers of works: what can be said about a number without asking anybody. Pure.
+"""Validate and normalize work identifiers (ISBN, ISAN, EIDR, DOI and others) offline.
 
-Three truths are kept apart: the *form* is valid; the *check character* is valid; the number is
-*registered*. The first two can be told offline, the third cannot: `Truth` says which holds, and
-`docs/identifiers.md` what each scheme can tell.
+Three properties are distinct: the format is valid, the check character is valid, and the number is
+registered. Only the first two can be checked offline. `IdentifierValidity` reports which of them hold, and
+`docs/identifiers.md` describes what each scheme can detect.
 
-Where python-stdnum knows a scheme it decides; ISWC (ISO 15707), EIDR, DOI, the JASRAC code and the numbers
-of catalogues, which it lacks, are a few lines each. What people write around a number is taken away by
-`portal.works.fields.identifier_cleanup`; usual forms are read by `portal.works.fields.identifier_fast_path`, which says the same
-faster.
+python-stdnum validates the schemes it supports. ISWC (ISO 15707), EIDR, DOI, JASRAC codes and catalogue
+numbers are implemented here. `portal.works.fields.identifier_cleanup` strips the text around a number, and
+`portal.works.fields.identifier_fast_path` gives the same results faster for the usual formats.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ from portal.works.fields.identifier_cleanup import number_in, scheme_of
 
 
 class Scheme(StrEnum):
-    """The identifiers a works list may carry."""
+    """An identifier scheme that works lists accept."""
 
     isan = "isan"
     eidr = "eidr"
@@ -60,7 +59,7 @@ _BY_NAME: Final = {name: scheme for scheme, name in NAMES.items()}
 
 
 class Truth(StrEnum):
-    """What is known of an accepted number. Whether it is registered is never known here."""
+    """How far an accepted identifier was validated. Registration is never checked."""
 
     fits = "fits"
     not_written = "not_written"
@@ -68,7 +67,7 @@ class Truth(StrEnum):
 
     @property
     def words(self) -> LazyMessage:
-        """For people."""
+        """The display label."""
         return _TRUTHS[self]
 
 
@@ -80,12 +79,12 @@ _TRUTHS: Final = {
 WITHOUT_CHARACTER: Final = frozenset(
     {Scheme.doi, Scheme.isrc, Scheme.jasrac, Scheme.wikidata, Scheme.ndl, Scheme.jpno, Scheme.madb}
 )
-"""Schemes whose numbers have no check character."""
+"""Schemes that have no check character."""
 
 
 @dataclass(frozen=True, slots=True)
 class Identifier:
-    """One accepted identifier. ``value`` is its usual written form; ``checked``: a check character agreed."""
+    """A valid identifier. ``value`` is its canonical form; ``checked`` means its checksum matched."""
 
     scheme: Scheme
     value: str
@@ -93,14 +92,14 @@ class Identifier:
 
     @property
     def truth(self) -> Truth:
-        """Which can be said of the number: its check character agrees, or only its form is right."""
+        """Whether the check character was verified, or only the format."""
         if self.checked:
             return Truth.fits
         return Truth.no_character if self.scheme in WITHOUT_CHARACTER else Truth.not_written
 
     @property
     def key(self) -> str:
-        """What two spellings of the same number have in common: ``isbn:9784088725093``."""
+        """A comparison key that ignores formatting, such as ``isbn:9784088725093``."""
         if self.scheme is Scheme.doi:
             return f"doi:{self.value}"
         bare = self.value.replace("-", "").replace(" ", "").replace(".", "").replace("/", "")
@@ -110,9 +109,9 @@ class Identifier:
 
     @property
     def link(self) -> str:
-        """Where anybody may look the number up, an https address; empty where there is no such place."""
-        place = _PLACES.get(self.scheme, "")
-        return place and place + quote(self.value.replace(" ", ""), safe="/:;()-._")
+        """The public HTTPS lookup URL, or an empty string if the scheme has none."""
+        base_url = _PLACES.get(self.scheme, "")
+        return base_url and base_url + quote(self.value.replace(" ", ""), safe="/:;()-._")
 
     def __str__(self) -> str:
         return f"{NAMES[self.scheme]} {self.value}"
@@ -131,13 +130,13 @@ _PLACES: Final = {
 
 
 def _without_check_characters(bare: str) -> str:
-    """An ISAN's 16 digits, and the 8 of its version where it has one."""
+    """Return an ISAN's 16 digits, plus the 8 digits of its version if it has one."""
     version = bare[17:25] if len(bare) == 26 else bare[16:24] if len(bare) > 17 else ""
     return bare[:16] + version
 
 
-class BadIdentifier(ValueError):  # noqa: N818 - it reads as what happened
-    """The text is no number of the scheme; ``sentence`` says what is wrong with it."""
+class BadIdentifier(ValueError):  # noqa: N818
+    """The text is not a valid identifier of the scheme. ``sentence`` is the error message."""
 
     def __init__(self, sentence: LazyMessage) -> None:
         super().__init__(str(sentence))
@@ -145,33 +144,33 @@ class BadIdentifier(ValueError):  # noqa: N818 - it reads as what happened
 
 
 def check(scheme: Scheme | str, text: str) -> Identifier:
-    """*text* as a number of *scheme*, in its usual written form.
+    """Parse *text* as an identifier of *scheme*, or raise `InvalidIdentifierError`.
 
-    Full-width characters, spaces, hyphens, the scheme's printed name or web address in front and a note in
-    brackets behind are put up with. Raises `BadIdentifier`.
+    Accept full-width characters, spaces, hyphens, the scheme's name or URL as a prefix, and a trailing note
+    in brackets.
     """
     if type(scheme) is not Scheme:
         scheme = Scheme(scheme)
-    if found := _plainly(scheme, text):
-        return found
+    if identifier := _plainly(scheme, text):
+        return identifier
     plain = number_in(scheme, text)
     return _plainly(scheme, plain) or thoroughly(scheme, plain)
 
 
 def _plainly(scheme: Scheme, text: str) -> Identifier | None:
     try:
-        found = identifier_fast_path.read(scheme, text)
+        parsed = identifier_fast_path.read(scheme, text)
     except InvalidChecksum as error:
         raise _bad_check(scheme, text.strip()) from error
-    return Identifier(scheme, *found) if found else None
+    return Identifier(scheme, *parsed) if parsed else None
 
 
 _SHORTENED: Final = re.compile(r"[0-9](?:\.[0-9]+)?E\+?[0-9]{1,2}", re.IGNORECASE)
-"""What a spreadsheet makes of long numbers: 9.78409E+12."""
+"""A long number that a spreadsheet has turned into scientific notation: 9.78409E+12."""
 
 
 def thoroughly(scheme: Scheme, plain: str) -> Identifier:
-    """`check` for a number as `number_in` gives it, in any form; it is slower, and what it says counts."""
+    """Parse the output of `extract_identifier` in any format. This slow path is authoritative."""
     if len(plain) > 300:
         raise _bad_form(scheme, plain[:40] + "…")
     if _SHORTENED.fullmatch(plain):
@@ -197,10 +196,13 @@ def thoroughly(scheme: Scheme, plain: str) -> Identifier:
 
 
 def recognise(text: str) -> Identifier:
-    """A number that says itself what it is (``ISBN 978-…``, ``10.5240/…``). Raises `BadIdentifier`."""
+    """Parse an identifier whose prefix shows its scheme, such as ``ISBN 978-…`` or ``10.5240/…``.
+
+    Raise `InvalidIdentifierError` if the scheme is unknown or the number is invalid.
+    """
     name, _, number = text.partition(" ")
-    if name in _BY_NAME and (found := _plainly(_BY_NAME[name], number)):
-        return found  # as the portal's own exports have it
+    if name in _BY_NAME and (identifier := _plainly(_BY_NAME[name], number)):
+        return identifier  # The format of the portal's own exports.
     plain = unicodedata.normalize("NFKC", text).strip()
     if scheme := scheme_of(plain):
         return check(scheme, plain)
@@ -212,11 +214,11 @@ def recognise(text: str) -> Identifier:
     )
 
 
-# --- the schemes ----------------------------------------------------------------------------------
+# --- Schemes ---
 
 
 def _bare(text: str) -> str:
-    return re.sub(r"[\s.\-‐‑‒–—−/]", "", text).upper()  # dashes of every kind are typed
+    return re.sub(r"[\s.\-‐‑‒–—−/]", "", text).upper()  # Users type every kind of dash.
 
 
 def _bad_form(scheme: Scheme, text: str) -> BadIdentifier:
@@ -255,13 +257,13 @@ def _ismn(scheme: Scheme, text: str) -> Identifier:
 
 def _isan(scheme: Scheme, text: str) -> Identifier:
     compact: str = isan.validate(_bare(text))
-    # 16 or 24 hexadecimal digits are the number without its check characters.
+    # 16 or 24 hexadecimal digits mean that the check characters were omitted.
     checked = len(compact) not in {16, 24}
     return Identifier(scheme, isan.format(compact, add_check_digits=False), checked)
 
 
 def _eidr(scheme: Scheme, text: str) -> Identifier:
-    """A DOI of prefix 10.5240: 20 hexadecimal digits and a check character, ISO 7064 Mod 37,36."""
+    """Parse an EIDR: a 10.5240 DOI with 20 hex digits and an ISO 7064 Mod 37,36 check character."""
     suffix = _bare(text.removeprefix("10.5240/"))
     if not re.fullmatch(r"[0-9A-F]{20}[0-9A-Z]", suffix):
         raise _bad_form(scheme, text)
@@ -271,7 +273,7 @@ def _eidr(scheme: Scheme, text: str) -> Identifier:
 
 
 def _doi(scheme: Scheme, text: str) -> Identifier:
-    """The form of ISO 26324; case does not matter in a DOI, so it is kept in small letters."""
+    """Parse a DOI (ISO 26324). DOIs are case-insensitive, so store them in lower case."""
     name = text.casefold()
     if not re.fullmatch(r"10\.[0-9]{4,9}(?:\.[0-9]+)*/[^\s\x00-\x1f]+", name):
         raise _bad_form(scheme, text)
@@ -279,7 +281,11 @@ def _doi(scheme: Scheme, text: str) -> Identifier:
 
 
 def _iswc(scheme: Scheme, text: str) -> Identifier:
-    """ISO 15707: C = (10 − (1 + Σ i·dᵢ) mod 10) mod 10 over the nine digits, i from 1. It is not Luhn."""
+    """Parse an ISWC (ISO 15707).
+
+    The check digit is (10 − (1 + Σ i·dᵢ) mod 10) mod 10 over the nine digits, with i from 1. This is not the
+    Luhn algorithm.
+    """
     compact = _bare(text)
     if not re.fullmatch(r"T[0-9]{10}", compact):
         raise _bad_form(scheme, text)
@@ -292,7 +298,7 @@ def _iswc(scheme: Scheme, text: str) -> Identifier:
 
 
 def _jasrac(scheme: Scheme, text: str) -> Identifier:
-    """Eight characters: a digit, a digit or letter, six digits. No check character is published."""
+    """Parse a JASRAC code: a digit, a digit or letter, then six digits. No checksum is published."""
     compact = _bare(text)
     if not re.fullmatch(r"[0-9][0-9A-Z][0-9]{6}", compact):
         raise _bad_form(scheme, text)
@@ -300,7 +306,7 @@ def _jasrac(scheme: Scheme, text: str) -> Identifier:
 
 
 def _catalogue(pattern: str) -> Callable[[Scheme, str], Identifier]:
-    """Numbers that a catalogue gives its entries."""
+    """Return a parser for catalogue numbers that match *pattern*."""
     form = re.compile(pattern)
 
     def check_one(scheme: Scheme, text: str) -> Identifier:
@@ -313,16 +319,17 @@ def _catalogue(pattern: str) -> Callable[[Scheme, str], Identifier]:
 
 
 def _ndl(scheme: Scheme, text: str) -> Identifier:
-    """A number of the National Diet Library: of the national bibliography, JPNO, or of the library's entry.
+    """Parse a National Diet Library number: a national bibliography number (JPNO) or a record ID.
 
-    They are told by their lengths, 8 and 9 (formerly 12), for their columns are taken one for the other.
+    Users confuse the two columns, so the length decides: 8 digits for a JPNO, and 9 (formerly 12) for a
+    record ID.
     """
-    found = re.fullmatch(r"(?:JP)?([0-9]{8})|([0-9]{9}|[0-9]{12})", _bare(text))
-    if found is None:
+    match = re.fullmatch(r"(?:JP)?([0-9]{8})|([0-9]{9}|[0-9]{12})", _bare(text))
+    if match is None:
         raise _bad_form(scheme, text)
-    if found[1]:
-        return Identifier(Scheme.jpno, found[1], checked=False)
-    return Identifier(Scheme.ndl, found[2], checked=False)
+    if match[1]:
+        return Identifier(Scheme.jpno, match[1], checked=False)
+    return Identifier(Scheme.ndl, match[2], checked=False)
 
 
 _CHECKS: Final[dict[Scheme, Callable[[Scheme, str], Identifier]]] = {

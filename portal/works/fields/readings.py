@@ -1,7 +1,7 @@
-"""How a Japanese title is probably read: suggestions, for a person to look at. Pure.
+"""Suggest kana readings (furigana) of Japanese titles, for a user to review.
 
-From SudachiPy with its small dictionary (Apache-2.0). What else was tried, and how often it is right, is in
-docs/decisions/0015-suggested-readings.md.
+This uses SudachiPy with its small dictionary (Apache-2.0). docs/decisions/0015-suggested-readings.md records
+the alternatives and the accuracy.
 """
 
 from __future__ import annotations
@@ -19,42 +19,44 @@ if TYPE_CHECKING:
 
 _KANA: Final = re.compile(r"[ァ-ヺー]+")
 LETTER: Final = re.compile("[ぁ-ゖァ-ヺｦ-ﾝ一-鿿㐀-䶿\U00020000-\U0003ffff]")
-"""Kana and kanji; the databases understand it too."""
+"""Matches kana and kanji. The pattern also works in database queries."""
 _BETWEEN: Final = frozenset({"補助記号", "空白"})
-"""What the dictionary calls punctuation and spaces."""
+"""The dictionary's parts of speech for punctuation and whitespace."""
 _UNSURE: Final = re.compile("[A-Za-zＡ-Ｚａ-ｚ]|[0-9０-９]{2}")
-"""Latin letters are read as units of measure there, and long numbers digit by digit."""
+"""The dictionary misreads these: Latin letters as units of measure, long numbers digit by digit."""
 
 
 def suggest(title: str) -> str:
-    """The reading of *title* in katakana, without punctuation; empty where any part of it is not known.
+    """Return the reading of *title* in katakana without punctuation, or "" if any part is unknown.
 
-    Kana stand for themselves. The first call loads the dictionary, which takes about a fifth of a second and
-    40 MB. Without the ``readings`` extra there are no suggestions.
+    Kana are read as written. The first call loads the dictionary, which takes about 0.2 s and 40 MB. Without
+    the ``readings`` extra there are no suggestions.
     """
     if not is_japanese(title) or _UNSURE.search(title) or not READINGS.is_installed():
         return ""
     words: list[str] = [""]
-    # One for each call: they must not be shared between threads, and cost nothing.
+    # Create a tokenizer for each call: they are cheap, and not thread-safe.
     for word in _dictionary().tokenizer().tokenize(title):
         surface = word.surface()
         if word.part_of_speech()[0] in _BETWEEN or not any(map(str.isalnum, surface)):
             words.append("")
             continue
-        read = katakana(surface)
-        if not _KANA.fullmatch(read):
-            read = word.reading_form()
-            if not _KANA.fullmatch(read):
+        reading = katakana(surface)
+        if not _KANA.fullmatch(reading):
+            reading = word.reading_form()
+            if not _KANA.fullmatch(reading):
                 return ""
-        words[-1] += read
+        words[-1] += reading
     return " ".join(filter(None, words))
 
 
 @dataclass(frozen=True)
 class Word:
-    """A word of a Japanese text. ``means``: the same for 行なう and 行う, another one for 行わない.
+    """A word of Japanese text.
 
-    ``kind`` is the dictionary's part of speech (固有名詞 of a name), ``known`` whether it has the word.
+    - ``means`` is equal for spelling variants (行なう, 行う) but not for inflections (行わない).
+    - ``kind`` is the dictionary's part of speech (固有名詞 for a name).
+    - ``known`` is whether the word is in the dictionary.
     """
 
     text: str
@@ -64,25 +66,25 @@ class Word:
 
 
 def words(text: str) -> tuple[Word, ...]:
-    """The words of a Japanese text without spaces and punctuation, however they are spelled.
+    """Split Japanese text into words with normalized spellings, omitting spaces and punctuation.
 
-    Raises `MissingExtraError` without the ``readings`` extra.
+    Raise `MissingExtraError` without the ``readings`` extra.
     """
     READINGS.require_installed()
     return tuple(
         Word(
-            one.surface(),
-            (one.normalized_form(), *one.part_of_speech()[4:]),
-            one.part_of_speech()[1],
-            not one.is_oov(),
+            token.surface(),
+            (token.normalized_form(), *token.part_of_speech()[4:]),
+            token.part_of_speech()[1],
+            not token.is_oov(),
         )
-        for one in _dictionary().tokenizer().tokenize(text)
-        if one.part_of_speech()[0] not in _BETWEEN
+        for token in _dictionary().tokenizer().tokenize(text)
+        if token.part_of_speech()[0] not in _BETWEEN
     )
 
 
 def is_japanese(title: str) -> bool:
-    """Whether *title* has kana or kanji, so that it can want a reading."""
+    """Return True if *title* contains kana or kanji, and so may need a reading."""
     return LETTER.search(title) is not None
 
 

@@ -1,4 +1,4 @@
-"""Territories in which rights in a work are claimed: ISO 3166-1 codes, told by code or by name. Pure."""
+"""Parse and format the territories in which rights are claimed, as ISO 3166-1 country codes."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from portal.core.i18n.dates import locale_of
 from portal.works.fields.columns import normalize_header, words
 
 WORLD: Final = "001"
-"""The whole world, by its UN M.49 code, as CLDR names it."""
+"""The UN M.49 code for the whole world, as used by CLDR."""
 
-# What CLDR knows besides the countries of ISO 3166-1: reserved codes, unions, parts, pseudo-codes.
+# CLDR territories that are not ISO 3166-1 countries: reserved codes, unions, subregions and pseudo-codes.
 _NO_COUNTRIES: Final = frozenset(
     {"AC", "CP", "CQ", "DG", "EA", "EU", "EZ", "IC", "QO", "TA", "UN", "XA", "XB", "ZZ"}
 )
@@ -24,8 +24,8 @@ _PARTS: Final = re.compile(r"[|;,\n；，、]")
 _FINER: Final = re.compile(r"[/・＋+&\s]+|\band\b|及び|および")
 
 
-class UnknownTerritory(ValueError):  # noqa: N818 - reads as what happened
-    """No country is called so. ``text`` is the part that is not understood."""
+class UnknownTerritory(ValueError):  # noqa: N818
+    """The text does not name a country. ``text`` is the unrecognised part."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
@@ -34,7 +34,7 @@ class UnknownTerritory(ValueError):  # noqa: N818 - reads as what happened
 
 @cache
 def codes() -> frozenset[str]:
-    """The codes of all countries (ISO 3166-1 alpha-2, and XK)."""
+    """Return all country codes (ISO 3166-1 alpha-2, plus XK)."""
     return frozenset(
         code for code in map(str, Locale("en").territories) if len(code) == 2 and code not in _NO_COUNTRIES
     )
@@ -42,49 +42,50 @@ def codes() -> frozenset[str]:
 
 @cache
 def _known() -> dict[str, str]:
-    """Which code each word stands for: names in English and Japanese, codes of two and three letters."""
-    found = {}
-    for locale in (Locale("en"), locale_of("en"), locale_of("ja")):  # as exports and pages write them
+    """Map normalized English and Japanese names and two- and three-letter codes to territory codes."""
+    lookup = {}
+    # Include the names used in exports and pages.
+    for locale in (Locale("en"), locale_of("en"), locale_of("ja")):
         for code, name in locale.territories.items():
             if code in codes():
-                found[normalize_header(name)] = found[normalize_header(name.replace("&", "and"))] = code
-                found.setdefault(normalize_header(re.sub(r"\(.*?\)", "", name)), code)
-    for alias, meant in get_global("territory_aliases").items():
-        if len(alias) == 3 and alias.isalpha() and meant[0] in codes():
-            found.setdefault(normalize_header(alias), meant[0])
-    found |= {normalize_header(code): code for code in codes()}
-    return found | dict(words("territories"))
+                lookup[normalize_header(name)] = lookup[normalize_header(name.replace("&", "and"))] = code
+                lookup.setdefault(normalize_header(re.sub(r"\(.*?\)", "", name)), code)
+    for alias, targets in get_global("territory_aliases").items():
+        if len(alias) == 3 and alias.isalpha() and targets[0] in codes():
+            lookup.setdefault(normalize_header(alias), targets[0])
+    lookup |= {normalize_header(code): code for code in codes()}
+    return lookup | dict(words("territories"))
 
 
 def parse(text: str) -> tuple[str, ...]:
-    """The codes in a cell, sorted; the whole world stands alone. Raises `UnknownTerritory`."""
-    found = {code for part in _PARTS.split(text) if part.strip() for code in _codes_in(part)}
-    return normal(found)
+    """Return the sorted codes in a cell, or only `WORLD` if present. Raise `UnknownTerritoryError`."""
+    parsed = {code for part in _PARTS.split(text) if part.strip() for code in _codes_in(part)}
+    return normal(parsed)
 
 
 def normal(found: Iterable[str]) -> tuple[str, ...]:
-    """Codes in their order, each once; nothing beside the whole world."""
-    given = set(found)
-    return (WORLD,) if WORLD in given else tuple(sorted(given))
+    """Sort and deduplicate codes. If they include `WORLD`, return only that."""
+    unique = set(found)
+    return (WORLD,) if WORLD in unique else tuple(sorted(unique))
 
 
 def _codes_in(part: str) -> set[str]:
-    """One name, or several parted by what may also stand in a name (・, &, blanks)."""
+    """Parse one name, or several separated by characters that also occur in names (・, &, spaces)."""
     whole = _known().get(normalize_header(part))
     if whole is not None:
         return {whole}
     pieces = [piece for piece in _FINER.split(part) if piece.strip()]
-    found = {piece: _known().get(normalize_header(piece)) for piece in pieces}
-    if len(pieces) < 2 or None in found.values():
+    code_by_piece = {piece: _known().get(normalize_header(piece)) for piece in pieces}
+    if len(pieces) < 2 or None in code_by_piece.values():
         raise UnknownTerritory(part.strip())
-    return {code for code in found.values() if code is not None}
+    return {code for code in code_by_piece.values() if code is not None}
 
 
 def written(found: Iterable[str]) -> str:
-    """The codes as they stand in exports and on the form; `parse` reads it back."""
+    """Format codes for exports and forms. `parse_territory_list` reads the result back."""
     return " | ".join("worldwide" if code == WORLD else code for code in found)
 
 
 def name(code: str, language: str) -> str:
-    """The territory's name in the reader's language; the code itself where there is none."""
+    """Return the territory's name in *language*, or the code if it has no name."""
     return str(locale_of(language).territories.get(code, code))

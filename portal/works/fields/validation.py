@@ -1,7 +1,8 @@
-"""Cells to works, a column at a time: one rule for the form of one work and a file of 100,000. Pure.
+"""Validate cells and convert them to works, one column at a time.
 
-Most cells of a column are alike (kinds, years, countries) or plainly fine (titles), so that each rule of
-`portal.works.fields.cell_parsers` is asked once for each different text, and for none where the whole column is fine.
+The same rules apply to the form for one work and to a file of 100,000. Most cells in a column repeat (kinds,
+years, countries) or are plainly valid (titles), so each parser in `portal.works.fields.cell_parsers` runs
+once per distinct text, and text validation is skipped for a column that is clean as a whole.
 """
 
 from __future__ import annotations
@@ -20,13 +21,14 @@ from portal.works.fields.work import FIELDS, Kind, WorkRow
 
 Value = TypeVar("Value", bound=Hashable)
 Report = Callable[[int, Column, LazyMessage], None]
-"""Told each thing that is wrong: the place of the row from 0, the column, the sentence."""
+"""Called for each error with the zero-based row index, the column and the message."""
 
 
 class WorkColumns(Sequence[WorkRow]):
-    """Many works, kept a field at a time: a hundred thousand are two dozen lists and no objects.
+    """A columnar sequence of works: 100,000 works take two dozen lists instead of an object each.
 
-    ``fields`` has a sequence for each of `portal.works.fields.work.FIELDS`, all of one length.
+    ``fields`` maps each name in `portal.works.fields.work.WORK_FIELD_NAMES` to a sequence. All have the same
+    length.
     """
 
     __slots__ = ("fields",)
@@ -36,18 +38,18 @@ class WorkColumns(Sequence[WorkRow]):
 
     @classmethod
     def of(cls, rows: Iterable[WorkRow]) -> WorkColumns:
-        """The same works from their rows."""
+        """Convert rows to columnar form."""
         if isinstance(rows, WorkColumns):
             return rows
-        given = list(rows)
-        return cls({name: [getattr(row, name) for row in given] for name in FIELDS})
+        row_list = list(rows)
+        return cls({name: [getattr(row, name) for row in row_list] for name in FIELDS})
 
     @classmethod
     def joined(cls, some: Sequence[WorkColumns]) -> WorkColumns:
-        """The works of all of them, one after the other."""
+        """Concatenate several `WorkColumns`."""
         if len(some) == 1:
             return some[0]
-        return cls({name: list(chain.from_iterable(one.fields[name] for one in some)) for name in FIELDS})
+        return cls({name: list(chain.from_iterable(batch.fields[name] for batch in some)) for name in FIELDS})
 
     def __len__(self) -> int:
         return len(self.fields["title"])
@@ -65,116 +67,118 @@ class WorkColumns(Sequence[WorkRow]):
         return (WorkRow(*values) for values in zip(*self.fields.values(), strict=True))
 
     def only(self, chosen: Sequence[bool]) -> WorkColumns:
-        """The works at whose place *chosen* is true."""
+        """Return the works at the positions where *chosen* is true."""
         return WorkColumns({name: list(compress(column, chosen)) for name, column in self.fields.items()})
 
 
 def works_from(
     cells: Mapping[Column, Sequence[str]], lines: Sequence[int], report: Report
 ) -> tuple[WorkColumns, list[bool]]:
-    """The works of a table, and which of them are right; *report* hears what is wrong with the others.
+    """Parse a table and return its works with a validity flag for each. Pass errors to *report*.
 
-    *cells* has the texts of each column that is there, all as long as *lines*. A wrong cell leaves its
-    field empty.
+    *cells* holds the texts of the columns that are present, each as long as *lines*. An invalid cell leaves
+    its field empty.
     """
-    right = [True] * len(lines)
+    valid = [True] * len(lines)
 
-    def tell(place: int, column: Column, sentence: LazyMessage) -> None:
-        right[place] = False
-        report(place, column, sentence)
+    def reject(index: int, column: Column, sentence: LazyMessage) -> None:
+        valid[index] = False
+        report(index, column, sentence)
 
-    texts = {column: _texts(column, given, tell) for column, given in cells.items()}
-    nothing = [""] * len(lines)
+    texts = {column: _texts(column, column_cells, reject) for column, column_cells in cells.items()}
+    blanks = [""] * len(lines)
 
-    def said(column: Column) -> Sequence[str]:
-        return texts.get(column, nothing)
+    def texts_of(column: Column) -> Sequence[str]:
+        return texts.get(column, blanks)
 
-    def each(column: Column, rule: Callable[[str], Value], empty: Value) -> list[Value]:
-        return _each(column, said(column), rule, empty, tell) if column in texts else [empty] * len(lines)
+    def parse_column(column: Column, rule: Callable[[str], Value], empty: Value) -> list[Value]:
+        return (
+            _each(column, texts_of(column), rule, empty, reject) if column in texts else [empty] * len(lines)
+        )
 
-    title_ja, title_en = said(Column.title_ja), said(Column.title_en)
-    titles = [a or b or c for a, b, c in zip(said(Column.title_main), title_ja, title_en, strict=True)]
+    title_ja, title_en = texts_of(Column.title_ja), texts_of(Column.title_en)
+    titles = [a or b or c for a, b, c in zip(texts_of(Column.title_main), title_ja, title_en, strict=True)]
     if "" in titles:
-        for place, title in enumerate(titles):
-            if not title and right[place]:
-                tell(place, Column.title_main, msg("The title is missing."))
+        for index, title in enumerate(titles):
+            if not title and valid[index]:
+                reject(index, Column.title_main, msg("The title is missing."))
     works = WorkColumns(
         {
             "title": titles,
             "title_ja": title_ja,
             "title_en": title_en,
-            "romanised": said(Column.romanised),
-            "reading": said(Column.reading),
-            "kind": each(Column.kind, rules.kind, Kind.other),
-            "published": each(Column.published, rules.day, ""),
-            "identifiers": _identifiers(texts, len(lines), tell),
-            "co_owners": each(Column.co_owners, rules.co_owners, ()),
-            "url": each(Column.url, rules.url, ""),
-            "code": said(Column.code),
-            "consent": each(Column.consent, rules.listing, None),
-            "territories": each(Column.territories, rules.territories, ()),
-            "other_titles": each(Column.other_titles, rules.other_titles, ()),
-            "origin": each(Column.origin, rules.territories, ()),
-            "role": each(Column.role, rules.role, None),
-            "rights": each(Column.rights, rules.rights, ()),
-            "share": each(Column.share, rules.share, None),
-            "since": each(Column.since, rules.day, ""),
-            "until": each(Column.until, rules.day, ""),
-            "notice": said(Column.notice),
-            "reserved": each(Column.reserved, rules.reserved, None),
-            "reservation": said(Column.reservation),
+            "romanised": texts_of(Column.romanised),
+            "reading": texts_of(Column.reading),
+            "kind": parse_column(Column.kind, rules.kind, Kind.other),
+            "published": parse_column(Column.published, rules.day, ""),
+            "identifiers": _identifiers(texts, len(lines), reject),
+            "co_owners": parse_column(Column.co_owners, rules.co_owners, ()),
+            "url": parse_column(Column.url, rules.url, ""),
+            "code": texts_of(Column.code),
+            "consent": parse_column(Column.consent, rules.listing, None),
+            "territories": parse_column(Column.territories, rules.territories, ()),
+            "other_titles": parse_column(Column.other_titles, rules.other_titles, ()),
+            "origin": parse_column(Column.origin, rules.territories, ()),
+            "role": parse_column(Column.role, rules.role, None),
+            "rights": parse_column(Column.rights, rules.rights, ()),
+            "share": parse_column(Column.share, rules.share, None),
+            "since": parse_column(Column.since, rules.day, ""),
+            "until": parse_column(Column.until, rules.day, ""),
+            "notice": texts_of(Column.notice),
+            "reserved": parse_column(Column.reserved, rules.reserved, None),
+            "reservation": texts_of(Column.reservation),
             "line": lines,
         }
     )
-    _check_together(works, tell)
-    return works, right
+    _check_together(works, reject)
+    return works, valid
 
 
 def row_from_cells(
     cells: Mapping[Column, str], report: Callable[[Column, LazyMessage], None], *, line: int = 0
 ) -> WorkRow | None:
-    """One work from the texts of its cells; None where something is wrong, which *report* is then told."""
-    given = {column: (cell,) for column, cell in cells.items()}
-    works, right = works_from(given, (line,), lambda _place, column, sentence: report(column, sentence))
-    return works[0] if right[0] else None
+    """Parse one work from its cells. If any is invalid, pass the errors to *report* and return None."""
+    columns = {column: (cell,) for column, cell in cells.items()}
+    works, valid = works_from(columns, (line,), lambda _place, column, sentence: report(column, sentence))
+    return works[0] if valid[0] else None
 
 
-# --- columns --------------------------------------------------------------------------------------
+# --- Columns ---
 
 
 def _each(
-    column: Column, texts: Sequence[str], rule: Callable[[str], Value], empty: Value, tell: Report
+    column: Column, texts: Sequence[str], rule: Callable[[str], Value], empty: Value, report: Report
 ) -> list[Value]:
-    """What *rule* makes of each text; it is asked once for each that is different."""
+    """Apply *rule* to each text, calling it once per distinct value."""
     values: dict[str, Value] = {}
-    wrong: dict[str, LazyMessage] = {}
+    errors: dict[str, LazyMessage] = {}
     for text in dict.fromkeys(texts):
         try:
             values[text] = rule(text)
         except CellError as error:
-            values[text], wrong[text] = empty, error.sentence
-    if wrong:
-        for place, text in enumerate(texts):
-            if text in wrong:
-                tell(place, column, wrong[text])
+            values[text], errors[text] = empty, error.sentence
+    if errors:
+        for index, text in enumerate(texts):
+            if text in errors:
+                report(index, column, errors[text])
     return [values[text] for text in texts]
 
 
-def _texts(column: Column, given: Sequence[str], tell: Report) -> Sequence[str]:
-    """The texts of a column as `cells.text` gives them; by itself only where something is not ordinary."""
-    if _ordinary(column, given):
-        return given if column in rules.SEVERAL else [" ".join(text.split()) for text in given]
-    return _each(column, given, lambda text: rules.text(column, text), "", tell)
+def _texts(column: Column, cells: Sequence[str], report: Report) -> Sequence[str]:
+    """Clean a column as `parse_cell_text` does, checking cells individually only if necessary."""
+    if _ordinary(column, cells):
+        return cells if column in rules.SEVERAL else [" ".join(text.split()) for text in cells]
+    return _each(column, cells, lambda text: rules.text(column, text), "", report)
 
 
-def _ordinary(column: Column, given: Sequence[str]) -> bool:
-    """Whether no cell of the column has anything that `cells.text` takes away or refuses, spaces aside."""
-    characters = "".join(set("".join(given)))
+def _ordinary(column: Column, cells: Sequence[str]) -> bool:
+    """Return True if `parse_cell_text` would reject no cell and change nothing but whitespace."""
+    characters = "".join(set("".join(cells)))
     return (
         column not in rules.SEVERAL
-        and max(map(len, given), default=0) <= rules.longest(column)
+        and max(map(len, cells), default=0) <= rules.longest(column)
         and not rules.INVISIBLE.search(characters)
-        and not ("'" in characters and any(text.startswith("'") for text in given))
+        and not ("'" in characters and any(text.startswith("'") for text in cells))
         and not (column in rules.PRINTED and not characters.isascii() and unprintable(characters, "sans"))
     )
 
@@ -183,41 +187,46 @@ _SCHEMES: Final = frozenset(scheme.value for scheme in Scheme)
 
 
 def _identifiers(
-    texts: Mapping[Column, Sequence[str]], count: int, tell: Report
+    texts: Mapping[Column, Sequence[str]], count: int, report: Report
 ) -> Sequence[tuple[Identifier, ...]]:
-    """The numbers of each work, from the columns of single schemes and the one for all of them."""
-    found: list[list[tuple[Identifier, ...]]] = []
-    for column, given in texts.items():
+    """Collect each work's identifiers from the per-scheme columns and the mixed column."""
+    columns: list[list[tuple[Identifier, ...]]] = []
+    for column, cells in texts.items():
         if column.value in _SCHEMES or column is Column.identifiers:
-            found.append(_each(column, given, lambda text, at=column: rules.identifiers(at, text), (), tell))  # type: ignore[misc]  # a default binds the loop's column
-    if not found:
+            columns.append(
+                _each(column, cells, lambda text, at=column: rules.identifiers(at, text), (), report)
+            )  # type: ignore[misc]  # the default argument binds the loop variable
+    if not columns:
         return [()] * count
-    if len(found) == 1:
-        return found[0]
-    return [rules.distinct(one for some in of_work for one in some) for of_work in zip(*found, strict=True)]
+    if len(columns) == 1:
+        return columns[0]
+    return [
+        rules.distinct(identifier for cell_identifiers in of_work for identifier in cell_identifiers)
+        for of_work in zip(*columns, strict=True)
+    ]
 
 
-# --- fields that say something together -----------------------------------------------------------
+# --- Cross-field validation ---
 
 
-def _check_together(works: WorkColumns, tell: Report) -> None:
+def _check_together(works: WorkColumns, report: Report) -> None:
     since, until = works.fields["since"], works.fields["until"]
     if any(until):
-        for place, (first, last) in enumerate(zip(since, until, strict=True)):
+        for index, (first, last) in enumerate(zip(since, until, strict=True)):
             if first and last and last < first[: len(last)]:
-                tell(place, Column.until, msg("The rights end before they begin."))
+                report(index, Column.until, msg("The rights end before they begin."))
     shares = works.fields["share"]
     if any(shares):
-        for place, (own, others) in enumerate(zip(shares, works.fields["co_owners"], strict=True)):
-            if own and own + sum(one.share or 0 for one in others) > 1:
-                tell(
-                    place,
+        for index, (own_share, others) in enumerate(zip(shares, works.fields["co_owners"], strict=True)):
+            if own_share and own_share + sum(co_owner.share or 0 for co_owner in others) > 1:
+                report(
+                    index,
                     Column.share,
                     msg("Your share and those of the co-owners add up to more than 100 %."),
                 )
 
 
 def with_consent(works: WorkColumns, default: Any) -> WorkColumns:
-    """The works with *default* where they do not say where they may be listed."""
-    consents = [default if one is None else one for one in works.fields["consent"]]
+    """Return the works with *default* as the consent of those that specify none."""
+    consents = [default if consent is None else consent for consent in works.fields["consent"]]
     return WorkColumns({**works.fields, "consent": consents})

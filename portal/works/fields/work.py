@@ -1,4 +1,4 @@
-"""One work as a member lists it: its fields, and the words for what they can say. Pure."""
+"""The value type for a listed work, its enums and labels, and its JSON serialization."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from portal.works.fields.identifiers import Identifier, Scheme
 
 
 class Kind(StrEnum):
-    """What a work is."""
+    """The kind of a work."""
 
     tv = "tv"
     film = "film"
@@ -35,7 +35,7 @@ class Kind(StrEnum):
 
 
 class Listing(StrEnum):
-    """Where a work may be listed. The order is from the widest to the narrowest."""
+    """Consent to where a work may be listed, ordered from widest to narrowest."""
 
     public = "public"
     addressee = "addressee"
@@ -43,7 +43,7 @@ class Listing(StrEnum):
 
 
 class Role(StrEnum):
-    """By what right a member speaks for a work; ``committee``: a member of its production committee."""
+    """The capacity in which a member represents a work. ``committee`` means the production committee."""
 
     owner = "owner"
     author = "author"
@@ -53,7 +53,7 @@ class Role(StrEnum):
 
 
 class Right(StrEnum):
-    """Which rights a member has in a work; none said means all that its role gives."""
+    """A right that a member holds in a work. Specifying none means all that its role confers."""
 
     reproduction = "reproduction"
     transmission = "transmission"
@@ -63,7 +63,7 @@ class Right(StrEnum):
 
 
 class TitleType(StrEnum):
-    """What another title is; ``search``: what people type who look for the work."""
+    """The type of an alternative title. ``search`` is a term that people use to search for the work."""
 
     formal = "formal"
     short = "short"
@@ -120,23 +120,23 @@ TITLE_WORDS: Final[Mapping[TitleType, LazyMessage]] = {
 
 @dataclass(frozen=True, slots=True)
 class OtherTitle:
-    """A further title. ``language`` is a BCP 47 tag, or empty."""
+    """An alternative title. ``language`` is a BCP 47 tag or empty."""
 
     text: str
     type: TitleType | None = None
     language: str = ""
 
     def __str__(self) -> str:
-        about = [one for one in (self.type.value if self.type else "", self.language) if one]
-        return f"{self.text} [{', '.join(about)}]" if about else self.text
+        annotations = [part for part in (self.type.value if self.type else "", self.language) if part]
+        return f"{self.text} [{', '.join(annotations)}]" if annotations else self.text
 
 
 @dataclass(frozen=True, slots=True)
 class CoOwner:
-    """Somebody else who owns a work, by name as typed: it need not be a member.
+    """Another owner of a work, by name as entered. It need not be a member.
 
-    ``share`` is a part of 1, None where not said; ``agrees`` whether it agrees to the listing, None where
-    nobody knows.
+    ``share`` is a fraction of 1, and ``agrees`` is whether it agrees to the listing. Both are None if
+    unknown.
     """
 
     name: str
@@ -145,17 +145,19 @@ class CoOwner:
 
     def __str__(self) -> str:
         agrees = {True: "agrees", False: "disagrees", None: ""}[self.agrees]
-        about = [one for one in (percent(self.share) if self.share is not None else "", agrees) if one]
-        return f"{self.name} [{', '.join(about)}]" if about else self.name
+        annotations = [
+            part for part in (percent(self.share) if self.share is not None else "", agrees) if part
+        ]
+        return f"{self.name} [{', '.join(annotations)}]" if annotations else self.name
 
 
 def in_cell(some: Iterable[OtherTitle | CoOwner]) -> list[str]:
-    """Titles or names as they stand in a cell, where ``|`` and ``;`` part one from the next."""
-    return [re.sub(r"([|;；])", r"\\\1", str(one)) for one in some]
+    """Format titles or co-owners for a cell, escaping the separators ``|`` and ``;``."""
+    return [re.sub(r"([|;；])", r"\\\1", str(entry)) for entry in some]
 
 
 def percent(share: Fraction) -> str:
-    """A share as people write it: ``12.5%``, or ``1/3`` where a decimal number would not be exact."""
+    """Format a share as ``12.5%``, or as ``1/3`` if two decimal places would not be exact."""
     hundredths = share * 100_00
     if hundredths.denominator != 1:
         return f"{share.numerator}/{share.denominator}"
@@ -166,14 +168,17 @@ def percent(share: Fraction) -> str:
 class WorkRow:
     """One work as its member lists it.
 
-    ``title`` is the one the member calls it by; the other titles are empty where unknown. ``published``
-    is the date of first publication as far as known (``2012``, ``2012-04`` or ``2012-04-13``), ``year``
-    its year. ``consent`` None means: as the list's default says. ``territories`` are codes
-    (`portal.works.fields.territories`) where rights are claimed, empty where the member does not say; ``origin``
-    the countries the work comes from. ``role``, ``rights``, ``share`` (a part of 1), ``since`` and ``until``
-    (dates as in ``published``) say what the member has in it; ``notice`` is the ©-line as printed.
-    ``reserved``: text and data mining is reserved (Directive (EU) 2019/790, Art. 4(3)), and ``reservation``
-    where that is declared. ``line`` is the line of the file it was read from (not part of the row's JSON).
+    - ``title`` is the member's main title. The other titles are empty if unknown.
+    - ``published`` is the full or partial date of first publication: ``2012``, ``2012-04`` or ``2012-04-13``.
+    - ``consent`` is None if the list's default applies.
+    - ``territories`` are the codes (`portal.works.fields.territories`) where rights are claimed, or empty if
+      unspecified. ``origin`` holds the countries of origin.
+    - ``role``, ``rights``, ``share`` (a fraction of 1), ``since`` and ``until`` (dates like ``published``)
+      describe the member's interest in the work.
+    - ``notice`` is the copyright notice as printed.
+    - ``reserved`` is whether text and data mining is reserved (Directive (EU) 2019/790, Art. 4(3)), and
+      ``reservation`` is where that is declared.
+    - ``line`` is the line in the source file. It is not part of the JSON.
     """
 
     title: str
@@ -207,16 +212,19 @@ class WorkRow:
         return int(self.published[:4]) if self.published else None
 
     def as_json(self) -> dict[str, Any]:
-        """The row as a JSON value; `from_json` gives it back (but for ``line``).
+        """Serialize the row, except ``line``. `work_from_json` is the inverse.
 
-        What few works have stands under ``details``. Without any, and without territories, there is no such
-        key: so it was before these fields were there, and the digests of then stay.
+        Rarely used fields go under ``details``. That key and ``territories`` are omitted when empty, so that
+        digests computed before these fields existed remain valid.
         """
         value: dict[str, Any] = {
             "code": self.code,
-            "co_owners": [co_owner_json(one) for one in self.co_owners],
+            "co_owners": [co_owner_json(co_owner) for co_owner in self.co_owners],
             "consent": None if self.consent is None else self.consent.value,
-            "identifiers": [[one.scheme.value, one.value, one.checked] for one in self.identifiers],
+            "identifiers": [
+                [identifier.scheme.value, identifier.value, identifier.checked]
+                for identifier in self.identifiers
+            ],
             "kind": self.kind.value,
             "published": self.published,
             "reading": self.reading,
@@ -234,7 +242,7 @@ class WorkRow:
         return value
 
     def with_consent(self, default: Listing) -> WorkRow:
-        """The row with its consent spelled out."""
+        """Return the row with *default* as its consent if it specifies none."""
         return self if self.consent is not None else replace(self, consent=default)
 
 
@@ -251,11 +259,11 @@ DETAILS: Final = (
     "since",
     "until",
 )
-"""The fields that few works have; they are kept together."""
+"""The rarely used fields, which are stored together."""
 
 
 def from_json(value: Mapping[str, Any]) -> WorkRow:
-    """The row of `WorkRow.as_json`."""
+    """Deserialize the output of `WorkRow.as_json`."""
     return WorkRow(
         title=value["title"],
         title_ja=value["title_ja"],
@@ -275,34 +283,36 @@ def from_json(value: Mapping[str, Any]) -> WorkRow:
 
 
 def co_owner_json(one: CoOwner) -> Any:
-    """A co-owner as JSON: the name alone, or name, share and whether it agrees."""
+    """Serialize a co-owner as its name alone, or as ``[name, share, agrees]``."""
     if one.share is None and one.agrees is None:
         return one.name
     return [one.name, None if one.share is None else str(one.share), one.agrees]
 
 
 def co_owners_of(value: list[Any]) -> tuple[CoOwner, ...]:
-    """What `co_owner_json` made of each."""
+    """Deserialize a list of `co_owner_to_json` values."""
     return tuple(
-        CoOwner(one) if isinstance(one, str) else CoOwner(one[0], _fraction(one[1]), one[2]) for one in value
+        CoOwner(entry) if isinstance(entry, str) else CoOwner(entry[0], _fraction(entry[1]), entry[2])
+        for entry in value
     )
 
 
 def identifiers_of(value: list[Any]) -> tuple[Identifier, ...]:
-    """Identifiers from their JSON, ``[scheme, number, whether a check character agreed]`` each."""
+    """Deserialize a list of ``[scheme, number, checked]`` entries."""
     return tuple(Identifier(Scheme(scheme), number, checked) for scheme, number, checked in value)
 
 
 def details_json(given: Mapping[str, Any]) -> dict[str, Any]:
-    """The fields of `DETAILS` that say something, as JSON."""
+    """Serialize the non-empty fields of `DETAIL_FIELDS`."""
     value = {name: given[name] for name in DETAILS if given[name] not in {None, "", ()}}
     if "other_titles" in value:
         value["other_titles"] = [
-            [one.text, one.type.value if one.type else None, one.language] for one in value["other_titles"]
+            [title.text, title.type.value if title.type else None, title.language]
+            for title in value["other_titles"]
         ]
     for name in ("origin", "rights"):
         if name in value:
-            value[name] = [str(one) for one in value[name]]
+            value[name] = [str(item) for item in value[name]]
     for name in ("role", "share"):
         if name in value:
             value[name] = str(value[name])
@@ -310,22 +320,22 @@ def details_json(given: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def details_of(value: Mapping[str, Any]) -> dict[str, Any]:
-    """The fields of `details_json`."""
-    found = dict(value)
-    if "other_titles" in found:
-        found["other_titles"] = tuple(
+    """Deserialize the output of `details_to_json`."""
+    details = dict(value)
+    if "other_titles" in details:
+        details["other_titles"] = tuple(
             OtherTitle(text, TitleType(type_) if type_ else None, language)
-            for text, type_, language in found["other_titles"]
+            for text, type_, language in details["other_titles"]
         )
-    if "origin" in found:
-        found["origin"] = tuple(found["origin"])
-    if "rights" in found:
-        found["rights"] = tuple(Right(one) for one in found["rights"])
-    if "role" in found:
-        found["role"] = Role(found["role"])
-    if "share" in found:
-        found["share"] = _fraction(found["share"])
-    return found
+    if "origin" in details:
+        details["origin"] = tuple(details["origin"])
+    if "rights" in details:
+        details["rights"] = tuple(Right(right) for right in details["rights"])
+    if "role" in details:
+        details["role"] = Role(details["role"])
+    if "share" in details:
+        details["share"] = _fraction(details["share"])
+    return details
 
 
 def _fraction(text: str | None) -> Fraction | None:
