@@ -1,1 +1,1 @@
-"""Works that several members list."""
+"""Claims: works that several members list."""

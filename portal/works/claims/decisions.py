@@ -1,4 +1,4 @@
-"""What was said and decided about works that several members list: read back, and written down."""
+"""Load and store members' answers and staff rulings on claims."""
 
 from __future__ import annotations
 
@@ -22,24 +22,24 @@ from portal.works.models import ClaimDecision
 from portal.works.submissions.service import key_hash
 
 _LOGGED: Final = 500
-"""Works in one entry of the log, which has a limited size."""
+"""Works per audit log entry, whose size is limited."""
 
 
 _KEY: Final = 16
-"""Digits of a key in `known_by`: the 64 bits that are kept of it with a submission."""
+"""Hex digits per key in `row_fingerprint`: the 64 bits that are stored with a submission."""
 
 
 def known_by(row: WorkRow) -> str:
-    """By what a row is known again in a later list: all its keys, and the member's own code.
+    """Return the fingerprint that identifies a row in later lists: all its keys and the member's code.
 
-    One of them would not do: seasons share a title, and many photographs are 無題. A row that was changed
-    is another, unless the work that several list has the same key as before.
+    One key would not be enough: seasons share a title, and many photographs are called 無題. An edited row
+    counts as a different one, unless the shared work still has the same key.
     """
-    return "".join(key_hash(one)[:_KEY] for one in (*keys_of(row), f"code:{row.code}"))
+    return "".join(key_hash(key)[:_KEY] for key in (*keys_of(row), f"code:{row.code}"))
 
 
 def keys_in(known: str) -> tuple[str, ...]:
-    """The keys of a row that is `known_by` this, for `portal.works.submissions.overlaps`."""
+    """Return the match keys in a `row_fingerprint`, for `portal.works.submissions.overlaps`."""
     return tuple(known[at : at + _KEY] for at in range(0, len(known) - _KEY, _KEY))
 
 
@@ -47,63 +47,66 @@ _EARLIER: Final = "earlier:"
 
 
 class Decided:
-    """The decisions about a campaign's works; of each member, and of staff, the latest about a work counts.
+    """A campaign's claim decisions. For each member and for staff, the latest on a work applies.
 
-    A work is found by its own key and by those of its rows: the first changes with what others list. What was
-    decided before rows were written down is found by the key of then (`portal.works.claims.legacy_keys`) alone.
+    A work is looked up by its own key, which changes with what other members list, and by its rows'
+    fingerprints. Decisions made before fingerprints were stored are found only by their legacy key
+    (`portal.works.claims.legacy_keys`).
     """
 
     def __init__(self, decisions: Iterable[ClaimDecision] = ()) -> None:
-        """*decisions* from the earliest to the latest."""
+        """Index *decisions*, which must be ordered oldest first."""
         self._latest: dict[tuple[str | None, str], tuple[int, ClaimDecision]] = {}
         self._shares: Counter[tuple[str | None, str]] = Counter()
         self.given_up: dict[str, set[str]] = defaultdict(set)
-        """By member id the rows (`known_by`) of which it says that they are not its own."""
+        """The fingerprints of the rows that each member has disclaimed, by member ID."""
         self._earlier = False
-        for place, one in enumerate(decisions):
-            self._earlier |= one.row_keys is None
-            for key in {_EARLIER + one.key} if one.row_keys is None else {one.key, *one.row_keys}:
-                self._latest[one.member_id, key] = (place, one)
-                self._shares[one.member_id, key] += bool(one.answer and one.answer["share"])
-            if one.member_id is not None:
-                about, ours = self.given_up[one.member_id], _answer(one).ours
-                about.difference_update(one.row_keys or ())
-                about.update(() if ours else one.row_keys or ())
+        for position, decision in enumerate(decisions):
+            self._earlier |= decision.row_keys is None
+            for key in (
+                {_EARLIER + decision.key} if decision.row_keys is None else {decision.key, *decision.row_keys}
+            ):
+                self._latest[decision.member_id, key] = (position, decision)
+                self._shares[decision.member_id, key] += bool(decision.answer and decision.answer["share"])
+            if decision.member_id is not None:
+                disclaimed, ours = self.given_up[decision.member_id], _answer(decision).ours
+                disclaimed.difference_update(decision.row_keys or ())
+                disclaimed.update(() if ours else decision.row_keys or ())
 
     def names(self, shared: Shared) -> tuple[str, ...]:
-        """Under which keys something may have been decided about a work, its own first; without its rows'."""
+        """Return a work's own key, then its legacy key if needed. Row fingerprints are not included."""
         key = key_hash(shared.key)
         return (key, _EARLIER + key_hash(earlier_key(shared.rows))) if self._earlier else (key,)
 
     def _find(self, member_id: str | None, keys: Iterable[str]) -> ClaimDecision | None:
-        found = [self._latest[member_id, key] for key in keys if (member_id, key) in self._latest]
-        return max(found, key=lambda one: one[0])[1] if found else None
+        matches = [self._latest[member_id, key] for key in keys if (member_id, key) in self._latest]
+        return max(matches, key=lambda match: match[0])[1] if matches else None
 
     def answer(self, member_id: str, keys: Iterable[str]) -> Answer | None:
-        """What the member says of the work with any of these keys; None where it has said nothing."""
-        found = self._find(member_id, keys)
-        return None if found is None else _answer(found)
+        """Return the member's latest answer under any of these keys, or None."""
+        decision = self._find(member_id, keys)
+        return None if decision is None else _answer(decision)
 
     def ruling(self, keys: Iterable[str]) -> tuple[Ruling | None, str | None]:
-        """What staff decided last about the work, and the reason."""
-        found = self._find(None, keys)
-        if found is None:
+        """Return the latest staff ruling on the work, and its reason."""
+        decision = self._find(None, keys)
+        if decision is None:
             return None, None
-        among = frozenset(found.member_ids)
-        owners = among if found.owner_ids is None else frozenset(found.owner_ids)
-        return Ruling(owners, among), found.reason
+        among = frozenset(decision.member_ids)
+        owners = among if decision.owner_ids is None else frozenset(decision.owner_ids)
+        return Ruling(owners, among), decision.reason
 
     def shares_given(self, member_id: str, keys: Iterable[str]) -> int:
-        """How often the member has said a share of the work."""
+        """Return how often the member has declared a share of the work."""
         return max((self._shares[member_id, key] for key in keys), default=0)
 
 
-def _answer(one: ClaimDecision) -> Answer:
-    return Answer(ours=True) if one.answer is None else Answer.from_json(one.answer)
+def _answer(decision: ClaimDecision) -> Answer:
+    return Answer(ours=True) if decision.answer is None else Answer.from_json(decision.answer)
 
 
 def of_campaign(session: Session, campaign_id: str) -> Decided:
-    """All decisions of a campaign."""
+    """Load all claim decisions of a campaign."""
     query = sa.select(ClaimDecision).where(ClaimDecision.campaign_id == campaign_id)
     return Decided(session.scalars(query.order_by(ClaimDecision.decided_at, ClaimDecision.id)))
 
@@ -111,10 +114,10 @@ def of_campaign(session: Session, campaign_id: str) -> Decided:
 def write_answers(
     session: Session, act: Actor, campaign_id: str, member_id: str, given: Iterable[tuple[Claim, Answer]]
 ) -> None:
-    """A member says this of these works."""
-    said: dict[bool, dict[str, Answer]] = {True: {}, False: {}}
+    """Store and log a member's answers."""
+    by_ownership: dict[bool, dict[str, Answer]] = {True: {}, False: {}}
     for claim, answer in given:
-        said[answer.ours][claim.key] = answer
+        by_ownership[answer.ours][claim.key] = answer
         _add(
             session,
             act,
@@ -126,7 +129,7 @@ def write_answers(
         )
     session.flush()
     for ours, verb in ((True, "marked"), (False, "withdrawn")):
-        answers = {key: answer.as_json() for key, answer in said[ours].items()}
+        answers = {key: answer.as_json() for key, answer in by_ownership[ours].items()}
         _log(session, act, verb, campaign_id, answers, {"member": member_id, "reason": None})
 
 
@@ -137,11 +140,11 @@ def write_rulings(
     given: Iterable[tuple[Claim, Collection[str]]],
     reason: str,
 ) -> None:
-    """Staff decide to whom (member ids) each of these works belongs."""
+    """Store and log staff rulings, given as (claim, owners' member IDs) pairs."""
     owners = {}
     for claim, owner_ids in given:
         owners[claim.key] = sorted(owner_ids)
-        keys = {key for some in claim.found_by.values() for key in some}
+        keys = {key for fingerprints in claim.found_by.values() for key in fingerprints}
         _add(session, act, campaign_id, claim, keys, owner_ids=owners[claim.key], reason=reason)
     session.flush()
     _log(
@@ -178,9 +181,9 @@ def _log(
     said: Mapping[str, object],
     more: Mapping[str, object],
 ) -> None:
-    """What was said stands there as a digest: shares are the member's own business."""
+    """Log the decisions. Only a digest of their content is logged, because shares are confidential."""
     keys = list(said)
     for start in range(0, len(keys), _LOGGED):
-        some = keys[start : start + _LOGGED]
-        payload = {**more, "works": some, "said": digest_of({key: said[key] for key in some})}
+        batch = keys[start : start + _LOGGED]
+        payload = {**more, "works": batch, "said": digest_of({key: said[key] for key in batch})}
         log.append(session, act, f"works:claim:{verb}", campaign_id, payload)

@@ -1,4 +1,4 @@
-"""Members are told when a list that was submitted has titles that stand in theirs too. The worker's part."""
+"""The background job that emails members when a new submission overlaps their lists."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ from portal.works.submissions.service import submissions
 
 
 def tell_of_claims(act: Actor, payload: Mapping[str, Any]) -> None:
-    """Write to everybody whose word a submission has made necessary; done twice, it writes once.
+    """Email the members that must answer a claim because of a submission. The job is idempotent.
 
-    Long lists take their time to be matched: nothing is locked meanwhile.
+    Matching long lists is slow, so it holds no locks.
     """
     submission_id = payload["submission_id"]
-    campaign_id, asked = db.read(_news, act, submission_id=submission_id)
-    if asked:
-        db.run(_write, act, submission_id=submission_id, campaign_id=campaign_id, asked=asked)
+    campaign_id, counts = db.read(_news, act, submission_id=submission_id)
+    if counts:
+        db.run(_write, act, submission_id=submission_id, campaign_id=campaign_id, asked=counts)
 
 
 def _news(session: Session, _act: Actor, *, submission_id: str) -> tuple[str, Mapping[str, int]]:
     submission = session.get_one(Submission, submission_id)
     latest = submissions(session, submission.campaign_id)
     if submission.member_id not in latest or latest[submission.member_id].id != submission_id:
-        return submission.campaign_id, {}  # another came after it, and tells of its own
+        return submission.campaign_id, {}  # A later submission sends its own emails.
     return submission.campaign_id, _asked(session, submission, latest)
 
 
@@ -66,9 +66,10 @@ def _write(
 def _asked(
     session: Session, submission: Submission, latest: Mapping[str, SubmissionView]
 ) -> Mapping[str, int]:
-    """Of how many titles each member has to say something since this submission came.
+    """Count, by member, the claims that need an answer because of this submission.
 
-    A title is told of by the list that came last; what stood in the member's submission before is no news.
+    Each claim is reported by the most recent submission involved. Works that were in the member's previous
+    submission are not reported again.
     """
     before = sa.select(Submission.id).where(
         Submission.campaign_id == submission.campaign_id,
@@ -77,18 +78,27 @@ def _asked(
     )
     claims = shared_claims(session, submission.campaign_id)
     keys = {
-        claim.key: {key for known in claim.found_by[submission.member_id] for key in keys_in(known)}
+        claim.key: {
+            key for previous_keys in claim.found_by[submission.member_id] for key in keys_in(previous_keys)
+        }
         for claim in claims
         if submission.member_id in claim.rows
     }
-    known = known_to(session, session.scalar(before), set(keys).union(*keys.values()))
-    found: Counter[str] = Counter()
+    previous_keys = known_to(session, session.scalar(before), set(keys).union(*keys.values()))
+    counts: Counter[str] = Counter()
     for claim in claims:
-        last = max((latest[one] for one in claim.rows), key=lambda one: (one.submitted_at, one.id))
-        if last.id == submission.id and claim.key not in known and not known.issuperset(keys[claim.key]):
-            found.update(
-                one
-                for one in claim.rows
-                if seen_by(one, claim.answers, claim.finding) is MemberClaimStatus.asked
+        last = max(
+            (latest[member_id] for member_id in claim.rows),
+            key=lambda member_id: (member_id.submitted_at, member_id.id),
+        )
+        if (
+            last.id == submission.id
+            and claim.key not in previous_keys
+            and not previous_keys.issuperset(keys[claim.key])
+        ):
+            counts.update(
+                member_id
+                for member_id in claim.rows
+                if seen_by(member_id, claim.answers, claim.finding) is MemberClaimStatus.asked
             )
-    return found
+    return counts

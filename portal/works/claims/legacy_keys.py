@@ -1,6 +1,7 @@
-"""What named a work of several lists before seasons and parts had one spelling. Pure.
+"""Legacy keys of shared works, from before season and part numbers were normalized.
 
-Decisions of then are known by nothing else (their ``row_keys`` are null), so the rule stays as it was.
+Older decisions (those with null ``row_keys``) can be found only by these keys, so the algorithm must not
+change.
 """
 
 from __future__ import annotations
@@ -16,17 +17,17 @@ from portal.works.matching.keys import Listed
 
 
 def earlier_key(rows: Iterable[Listed]) -> str:
-    """The key that a work had whose *rows* these are: the surest that two members share; empty if none."""
+    """Return a work's legacy key: the most reliable one that two members' *rows* share, or ""."""
     members: dict[str, set[str]] = defaultdict(set)
-    for one in rows:
-        for key in _keys(one.row):
-            members[key].add(one.member_id)
-    shared = [key for key, some in members.items() if len(some) > 1]
+    for entry in rows:
+        for key in _keys(entry.row):
+            members[key].add(entry.member_id)
+    shared = [key for key, member_ids in members.items() if len(member_ids) > 1]
     return min(shared, key=lambda key: (("id", "at", "title").index(key.partition(":")[0]), key), default="")
 
 
 def _keys(row: WorkRow) -> Iterable[str]:
-    yield from (f"id:{one.key}" for one in row.identifiers)
+    yield from (f"id:{identifier.key}" for identifier in row.identifiers)
     if address := _address(row.url):
         yield f"at:{address}"
     for title in (row.title, row.title_ja, row.title_en):
@@ -38,7 +39,7 @@ def _address(url: str) -> str:
     try:
         parts = urlsplit(url)
         host = (parts.hostname or "").removeprefix("www.")
-    except ValueError:  # unbalanced brackets
+    except ValueError:  # Unbalanced brackets.
         return ""
     path = parts.path.rstrip("/")
     return f"{host}{path}" + (f"?{parts.query}" if parts.query else "") if path or parts.query else ""
