@@ -1,1 +1,1 @@
-"""The draft list: edit, upload, undo, deduplicate."""
+"""Draft works lists: editing, uploads, undo and deduplication."""

@@ -1,4 +1,4 @@
-"""Works that may stand twice in a member's own list: found, made one, or said to be two. Use cases."""
+"""Find possible duplicates in a member's draft, and merge them or mark them as distinct."""
 
 from __future__ import annotations
 
@@ -26,15 +26,15 @@ from portal.works.models import Doubles, TwoWorks, Work, WorksList
 from portal.works.repository import put, row_of
 
 SMALL: Final = 5_000
-"""Works of a list that is looked through while somebody waits for the page: a quarter of a second."""
+"""The longest list that is scanned during a request, which takes about 0.25 s."""
 SHOWN: Final = 20
 KEPT: Final = 200
-"""Pairs of a long list that are kept. They are looked at again for each page."""
+"""Maximum number of pairs stored for a long list. They are rechecked on each page view."""
 
 
 @dataclass(frozen=True)
 class Double:
-    """Two rows of the list that may be one work: how alike in percent (100: surely), and by what."""
+    """Two rows that may be the same work, with a similarity percentage (100 is certain) and a reason."""
 
     first: NumberedRow
     second: NumberedRow
@@ -44,10 +44,10 @@ class Double:
 
 @dataclass(frozen=True)
 class DoublesView:
-    """The first pairs, and how many there are in all.
+    """The first duplicate pairs and their total number.
 
-    ``looked``: whether the list was looked through; a long one is, when the member asks for it. ``current``:
-    whether it is still as it was then.
+    ``looked`` is whether the list has been scanned; a long list is scanned only on request. ``current`` is
+    whether the list is unchanged since the scan.
     """
 
     pairs: tuple[Double, ...]
@@ -58,7 +58,7 @@ class DoublesView:
 
 @dataclass(frozen=True)
 class Found:
-    """Pairs of numbers of rows of a list as it was at a version."""
+    """The pairs of row numbers found in one version of a list."""
 
     list_id: str
     version: int
@@ -66,26 +66,26 @@ class Found:
 
 
 def doubles(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> DoublesView:
-    """The works of the member's own draft that may stand there twice, but for those it said are two."""
+    """Return possible duplicates in the member's own draft, except pairs marked as distinct."""
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is None:
         return DoublesView((), 0, looked=True, current=True)
     current = True
     if is_long(session, row):
-        kept = session.get(Doubles, row.id)
-        if kept is None:
+        scan = session.get(Doubles, row.id)
+        if scan is None:
             return DoublesView((), 0, looked=False, current=False)
-        found, current = list(_still(session, row, kept.found)), kept.version == row.version
+        pairs, current = list(_still(session, row, scan.found)), scan.version == row.version
     else:
-        found = list(_looked_through(*draft(session, row.id)))
-    two = _two(session, member_id)
-    left = [one for one in found if pair_digest(one.first.row, one.second.row) not in two]
-    return DoublesView(tuple(left[:SHOWN]), len(left), looked=True, current=current)
+        pairs = list(_looked_through(*draft(session, row.id)))
+    distinct_pairs = _two(session, member_id)
+    remaining = [pair for pair in pairs if pair_digest(pair.first.row, pair.second.row) not in distinct_pairs]
+    return DoublesView(tuple(remaining[:SHOWN]), len(remaining), looked=True, current=current)
 
 
 def is_long(session: Session, row: WorksList) -> bool:
-    """Whether the list is looked through by the worker."""
+    """Return True if the list is so long that a background task must scan it."""
     return count_rows(session, row.id) > SMALL
 
 
@@ -97,19 +97,19 @@ def _looked_through(numbers: Sequence[int], works: WorkColumns) -> Iterator[Doub
 
 
 def _still(session: Session, row: WorksList, pairs: Sequence[Sequence[int]]) -> Iterator[Double]:
-    """Of the pairs that were found, those whose works are there and alike as they stand now."""
-    wanted = sorted({number for pair in pairs for number in pair})
+    """Yield the stored pairs whose works still exist and are still similar."""
+    numbers = sorted({number for pair in pairs for number in pair})
     works = {
-        one.number: row_of(one)
-        for one in session.scalars(sa.select(Work).where(Work.list_id == row.id, Work.number.in_(wanted)))
+        work.number: row_of(work)
+        for work in session.scalars(sa.select(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
     }
     for first, second in pairs:
-        if first in works and second in works and (said := fuzzy.alike(works[first], works[second])):
-            yield Double(NumberedRow(first, works[first]), NumberedRow(second, works[second]), *said)
+        if first in works and second in works and (similarity := fuzzy.alike(works[first], works[second])):
+            yield Double(NumberedRow(first, works[first]), NumberedRow(second, works[second]), *similarity)
 
 
 def pair_digest(one: WorkRow, other: WorkRow) -> str:
-    """What the word that two works are two is kept under: forgotten once either has another name or year."""
+    """Return the key of a pair marked as distinct. It changes with any title, kind, year or code."""
     named = (
         [row.title, row.title_ja, row.title_en, row.kind.value, row.year, row.code] for row in (one, other)
     )
@@ -117,23 +117,23 @@ def pair_digest(one: WorkRow, other: WorkRow) -> str:
 
 
 def look_through(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Found:
-    """What `doubles` is to show of a long list, for `keep_found`. It can take many seconds."""
+    """Scan a long list, for `save_duplicate_scan` to store. This can take many seconds."""
     require_own(session, act, Permission.works_edit, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is None:
         raise NotFound
-    two = _two(session, member_id)
+    distinct_pairs = _two(session, member_id)
     pairs = [
-        [one.first.number, one.second.number]
-        for one in _looked_through(*draft(session, row.id))
-        if pair_digest(one.first.row, one.second.row) not in two
+        [pair.first.number, pair.second.number]
+        for pair in _looked_through(*draft(session, row.id))
+        if pair_digest(pair.first.row, pair.second.row) not in distinct_pairs
     ]
     return Found(row.id, row.version, pairs)
 
 
 def keep_found(session: Session, found: Found) -> None:
-    """Keep what was found in a long list, in place of what was found before."""
-    if session.get(WorksList, found.list_id) is not None:  # it may have gone to another entry meanwhile
+    """Store the scan result of a long list, replacing the previous one."""
+    if session.get(WorksList, found.list_id) is not None:  # A member merge may have deleted the list.
         session.merge(Doubles(list_id=found.list_id, version=found.version, found=found.pairs[:KEPT]))
         session.flush()
 
@@ -145,17 +145,23 @@ def _two(session: Session, member_id: str) -> frozenset[str]:
 def merge_rows(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, first: int, second: int, shown: int
 ) -> None:
-    """Two rows of the list are one work: the first stays, with what only the second said; the second goes.
+    """Merge two rows: keep the first, fill its gaps from the second, and delete the second.
 
-    *shown* as in `portal.works.lists.service.save_row`. Raises `NotFound` where either row is not there.
+    *shown* is as in `portal.works.lists.service.save_row`. Raise `NotFound` if either row is missing.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
-    one, other = _both(session, row, first, second)
-    here = Work.number.in_([first, second])
-    undo.remember(session, act, row, taken=here, added_from=None)
-    session.execute(sa.delete(Work).where(Work.list_id == row.id, here))
-    put(session, Work.__table__, {"list_id": row.id}, WorkColumns.of((united(one, other),)), first=first)
+    first_work, second_work = _both(session, row, first, second)
+    both_rows = Work.number.in_([first, second])
+    undo.remember(session, act, row, taken=both_rows, added_from=None)
+    session.execute(sa.delete(Work).where(Work.list_id == row.id, both_rows))
+    put(
+        session,
+        Work.__table__,
+        {"list_id": row.id},
+        WorkColumns.of((united(first_work, second_work),)),
+        first=first,
+    )
     touch(row, act)
     log.append(
         session, act, "works:row:merged", row.id, {"row": first, "gone": second, "version": row.version}
@@ -173,9 +179,9 @@ def keep_apart(
     shown: int,
     apart: bool = True,
 ) -> None:
-    """Two rows of the list are two works: the pair is not shown again, or (*apart* false) is after all.
+    """Mark two rows as distinct works so that the pair is hidden, or unmark them if not *apart*.
 
-    The list stays as it is. Other parameters and errors as for `merge_rows`.
+    The list is unchanged. The other parameters and the errors are as for `merge_rows`.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)

@@ -1,4 +1,4 @@
-"""Works of a draft with a Japanese title and no reading: looked for, and given one. Use cases."""
+"""Find works in a draft that have a Japanese title but no reading, and fill in their readings."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ PAGE: Final = 50
 
 @dataclass(frozen=True)
 class Unread:
-    """A work whose reading is missing: its number, its Japanese title, and a suggestion (or nothing)."""
+    """A work without a reading: its number, its Japanese title and a suggestion, which may be empty."""
 
     number: int
     title: str
@@ -36,7 +36,7 @@ class Unread:
 
 @dataclass(frozen=True)
 class UnreadPage:
-    """At most 50 of them, and the number after which the next ones are to be looked for; None: no more."""
+    """Up to 50 works without a reading. ``following`` is the next page's cursor, or None at the end."""
 
     works: tuple[Unread, ...]
     following: int | None
@@ -45,20 +45,20 @@ class UnreadPage:
 def without_reading(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, after: int = 0
 ) -> UnreadPage:
-    """The next works of the member's own draft, behind number *after*, whose reading is missing."""
+    """Return the next works without a reading in the member's own draft, after row number *after*."""
     lists.require_own(session, act, Permission.works_edit, campaign_id, member_id)
-    found = lists.find_list(session, campaign_id, member_id)
-    if found is None:
+    draft_list = lists.find_list(session, campaign_id, member_id)
+    if draft_list is None:
         return UnreadPage((), None)
     query = sa.select(Work.number, Work.title, Work.title_ja).where(
-        Work.list_id == found.id,
+        Work.list_id == draft_list.id,
         Work.number > after,
         Work.reading == "",
         (Work.title + Work.title_ja).regexp_match(readings.LETTER.pattern),
     )
     works = session.execute(query.order_by(Work.number).limit(PAGE + 1)).all()
-    shown = tuple(_unread(*one) for one in works[:PAGE])
-    return UnreadPage(shown, shown[-1].number if len(works) > PAGE else None)
+    page = tuple(_unread(*row) for row in works[:PAGE])
+    return UnreadPage(page, page[-1].number if len(works) > PAGE else None)
 
 
 def _unread(number: int, title: str, title_ja: str) -> Unread:
@@ -75,10 +75,11 @@ def give_readings(
     given: Mapping[int, str],
     shown: int,
 ) -> int:
-    """Give works their readings, by number; how many were given one.
+    """Set the readings of works by row number, and return how many were set.
 
-    Only where there is none: what somebody typed stays. Empty texts are left out. *shown* and errors as for
-    `lists.save_row`; a problem's place is the work's number. One `lists.undo_last` takes all of them back.
+    Existing readings are never overwritten, and empty texts are ignored. *shown* and the errors are as for
+    `lists.save_row`, except that an error's location is the row number. One `lists.undo_last_change` reverts
+    them all.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     texts = _checked(given)

@@ -1,4 +1,4 @@
-"""A member's draft list: its rows, all at once or one by one. Use cases. Files are in `uploads`."""
+"""Query and edit a member's draft list, in bulk or row by row. File imports are in `uploads`."""
 
 from __future__ import annotations
 
@@ -40,14 +40,14 @@ from portal.works.repository import put, raw, row_of, works_of
 
 PAGE: Final = 50
 DEFAULT_CONSENT: Final = Listing.addressee
-"""Until the member says otherwise: the addressee must learn what the letter is about, nobody else."""
+"""The default discloses works only to the addressee, who must know what the letter is about."""
 
 
-# --- the list -------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def works_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> ListView:
-    """A member's list, for that member and for staff; `NotFound` for everybody else."""
+    """Return a member's list. Raise `NotFound` unless the actor belongs to that member or is staff."""
     _require_reader(session, act, campaign_id, member_id)
     return _list_view(session, campaign_id, member_id, for_staff=act.is_staff)
 
@@ -72,14 +72,14 @@ def _list_view(session: Session, campaign_id: str, member_id: str, *, for_staff:
             0,
         )
     upload = session.get(Upload, row.id)
-    # A draft is its member's own until it is submitted.
-    own = not for_staff or row.state is not ListState.draft
+    # A draft is private to its member until it is submitted.
+    is_visible = not for_staff or row.state is not ListState.draft
     return ListView(
         campaign_id,
         member_id,
         row.state,
         row.version,
-        count_rows(session, row.id) if own else 0,
+        count_rows(session, row.id) if is_visible else 0,
         row.consent,
         row.reason,
         row.changed_at,
@@ -103,10 +103,10 @@ def rows(
     page: int = 1,
     only: Collection[int] | None = None,
 ) -> RowsPage:
-    """A page of 50 rows of the member's own draft; *search* finds parts of titles, readings and codes.
+    """Return a page of 50 rows of the member's own draft.
 
-    *sort* is ``number``, ``title`` (by reading where there is one), ``kind`` or ``year``; *only*: the numbers
-    of the rows that count (None: all).
+    *search* matches substrings of titles, readings and codes. *sort* is ``number``, ``title`` (by reading, if
+    there is one), ``kind`` or ``year``. *only* restricts the result to these row numbers.
     """
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     chosen = None if only is None else tuple(only)
@@ -147,33 +147,33 @@ def _rows(
     if only is not None:
         where.append(Work.number.in_(only))
     keyed = [*where, in_their_order(Work)]
-    found = session.scalar(sa.select(sa.func.count()).select_from(Work).where(*keyed)) or 0
-    pages = max(1, -(-found // PAGE))
+    total = session.scalar(sa.select(sa.func.count()).select_from(Work).where(*keyed)) or 0
+    pages = max(1, -(-total // PAGE))
     page = min(max(1, page), pages)
     order = work_order(Work, Work.sorted_by, sort, descending=descending)
-    # First the numbers, which an index has in order or which are soon sorted; then fifty whole rows.
+    # Select the numbers first, which are indexed in order or cheap to sort, then load only 50 full rows.
     query = sa.select(Work.number).where(*(where if sort == "title" else keyed)).order_by(*order)
     numbers = session.scalars(query.limit(PAGE).offset((page - 1) * PAGE)).all()
     chosen = session.scalars(sa.select(Work).where(Work.list_id == row.id, Work.number.in_(numbers)))
-    return RowsPage(in_order(numbers, chosen), page, pages, found)
+    return RowsPage(in_order(numbers, chosen), page, pages, total)
 
 
 def in_their_order(table: type[Work | SubmittedWork | SubmittedText]) -> sa.ColumnElement[bool]:
-    """A condition that all rows meet, for looking through one list by its key (for this room).
+    """Return an always-true condition that makes SQLite scan a list by its primary key.
 
-    Without it SQLite takes the index that is sorted by title as readily, and fetches each row from elsewhere.
+    Without it, SQLite may choose the title index and look up each row separately. For this package only.
     """
     return table.number > 0
 
 
 def in_order(numbers: Sequence[int], works: Iterable[Any]) -> tuple[NumberedRow, ...]:
-    """Stored works in the order of *numbers* (for this room)."""
-    rows = {one.number: row_of(one) for one in works}
+    """Convert stored works to rows in the order of *numbers*. For this package only."""
+    rows = {work.number: row_of(work) for work in works}
     return tuple(NumberedRow(number, rows[number]) for number in numbers if number in rows)
 
 
 def get_row(session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int) -> NumberedRow:
-    """One row of the member's own draft. Raises `NotFound`."""
+    """Return one row of the member's own draft, or raise `NotFound`."""
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     work = session.get(Work, (row.id, number)) if row is not None else None
@@ -183,20 +183,20 @@ def get_row(session: Session, act: Actor, *, campaign_id: str, member_id: str, n
 
 
 def all_rows(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorkColumns:
-    """Every row of the member's own draft, in order (for exports)."""
+    """Return all rows of the member's own draft in order, for exports."""
     require_own(session, act, Permission.works_read, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     return WorkColumns.of(()) if row is None else draft(session, row.id)[1]
 
 
 def draft(session: Session, list_id: str) -> tuple[Sequence[int], WorkColumns]:
-    """The works of a list in order, and their numbers (for this room)."""
+    """Return a list's row numbers and works, in order. For this package only."""
     query = sa.select(Work.number, *raw(Work)).where(Work.list_id == list_id).order_by(Work.number)
     rows = session.execute(query).all()
     return [row[0] for row in rows], works_of(row[1:] for row in rows)
 
 
-# --- many rows at once ---------------------------------------------------------------------------
+# --- Bulk changes ---
 
 
 def replace_rows(
@@ -208,31 +208,31 @@ def replace_rows(
     rows: Iterable[WorkRow],
     add: bool = False,
 ) -> int:
-    """Put *rows* into the list, instead of its rows or (*add*) after them. How many the list has then."""
+    """Replace the list's rows with *rows*, or append them if *add*. Return the new row count."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id)
-    given = WorkColumns.of(rows)
+    works = WorkColumns.of(rows)
     first = last_number(session, row.id) + 1 if add else 1
-    require_room(session, row, len(given), add=add)
+    require_room(session, row, len(works), add=add)
     undo.remember(session, act, row, taken=sa.false() if add else sa.true(), added_from=first)
     if not add:
         session.execute(sa.delete(Work).where(Work.list_id == row.id))
         remarks.renumbered(session, row)
-    put(session, Work.__table__, {"list_id": row.id}, given, first=first)
+    put(session, Work.__table__, {"list_id": row.id}, works, first=first)
     touch(row, act)
     log.append(
-        session, act, "works:list:filled", row.id, {"rows": len(given), "added": add, "version": row.version}
+        session, act, "works:list:filled", row.id, {"rows": len(works), "added": add, "version": row.version}
     )
     return count_rows(session, row.id)
 
 
 def require_room(session: Session, row: WorksList, number: int, *, add: bool = True) -> None:
-    """Raise `Conflict` unless so many rows fit into the list, besides (*add*) those that are there."""
+    """Raise `Conflict` unless *number* rows fit in the list, in addition to its rows if *add*."""
     if (count_rows(session, row.id) if add else 0) + number > MAX_ROWS:
         raise Conflict(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
 
 
-# --- single rows ----------------------------------------------------------------------------------
+# --- Single rows ---
 
 
 def save_row(
@@ -246,16 +246,17 @@ def save_row(
     mends: int | None = None,
     shown: int,
 ) -> int:
-    """Change row *number*, or add one (None); its number. *cells* are texts as in a file.
+    """Update row *number*, or add a row if it is None. Return the row's number.
 
-    *mends* is the row of those that wait to be mended which is thereby mended. *shown* is the list's version
-    on the screen. Raises `ValidationError` with a problem for each bad cell, and `StaleDataError` where the list changed
-    meanwhile.
+    *cells* are texts as in a file. *mends* is the number of the invalid row that this one fixes, and *shown*
+    is the list version that the user saw.
+
+    Raise `ValidationError` with an error for each invalid cell, and `StaleDataError` if the list has changed.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     problems: list[FieldError] = []
-    given = row_from_cells(cells, lambda column, why: problems.append(FieldError(column.value, why)))
-    if given is None:
+    work = row_from_cells(cells, lambda column, why: problems.append(FieldError(column.value, why)))
+    if work is None:
         raise ValidationError(problems)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
     if number is None:
@@ -271,7 +272,7 @@ def save_row(
     if mends is not None:
         session.delete(to_mend(session, row, mends))
     session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number == number))
-    put(session, Work.__table__, {"list_id": row.id}, WorkColumns.of((given,)), first=number)
+    put(session, Work.__table__, {"list_id": row.id}, WorkColumns.of((work,)), first=number)
     touch(row, act)
     log.append(session, act, "works:row:saved", row.id, {"row": number, "version": row.version})
     return number
@@ -280,7 +281,7 @@ def save_row(
 def delete_row(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int, shown: int
 ) -> None:
-    """Take a row out of the list; the others keep their numbers. *shown* as in `save_row`."""
+    """Delete a row without renumbering the others. *shown* is as in `save_row`."""
     require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
     work = session.get(Work, (row.id, number))
@@ -293,9 +294,9 @@ def delete_row(
 
 
 def undo_last(session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: int) -> None:
-    """Make the draft what it was before its last change. *shown* as in `save_row`.
+    """Undo the draft's last change. *shown* is as in `save_row`.
 
-    Raises `StaleDataError` where the list changed since, or that change was long ago.
+    Raise `StaleDataError` if the list has changed since or the undo data has expired.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id, shown=shown)
@@ -309,41 +310,46 @@ def undo_last(session: Session, act: Actor, *, campaign_id: str, member_id: str,
 def work_order(
     table: type[Work | SubmittedWork], sorted_by: Any, sort: str, *, descending: bool
 ) -> list[sa.ColumnElement[Any]]:
-    """ORDER BY of works (for this room); *sorted_by* is the column that has them in the order of readings."""
+    """Return the ORDER BY clauses for works. *sorted_by* is the column that sorts them by reading."""
     first = {"number": table.number, "title": sorted_by, "kind": table.kind, "year": table.year}[sort]
-    way = first.desc() if descending else first.asc()
-    # Only years can be missing; and an index is of no use to who wants nulls anywhere in particular.
+    direction = first.desc() if descending else first.asc()
+    # Only the year can be null. NULLS LAST on the other columns would prevent the use of an index.
     last = table.number.desc() if descending and sort != "year" else table.number.asc()
-    return [sa.nulls_last(way) if sort == "year" else way, last]
+    return [sa.nulls_last(direction) if sort == "year" else direction, last]
 
 
-# --- inside the room ------------------------------------------------------------------------------
+# --- Internals ---
 
 
 def latest_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionView | None:
-    """The member's latest submission, or None. ``state`` is *returned* from then until the next one."""
+    """Return the member's latest submission, or None.
+
+    A returned submission keeps that state until the next one is made.
+    """
     row = db.first(_latest(session, campaign_id, member_id))
     return None if row is None else submission_view(row, row.state or ListState.submitted)
 
 
 def with_states(campaign_id: str) -> sa.Select[Submission, ListState]:
-    """The campaign's submissions, each with the state of its list, or None without one (for this room)."""
-    own = (WorksList.campaign_id == Submission.campaign_id) & (WorksList.member_id == Submission.member_id)
+    """Select the campaign's submissions, each with its list's state (None if the list is gone)."""
+    same_list = (WorksList.campaign_id == Submission.campaign_id) & (
+        WorksList.member_id == Submission.member_id
+    )
     return (
         sa.select(Submission, WorksList.state)
-        .outerjoin(WorksList, own)
+        .outerjoin(WorksList, same_list)
         .where(Submission.campaign_id == campaign_id)
     )
 
 
 @db.prepared
 def _latest(campaign_id: str, member_id: str) -> sa.Executable:
-    own = with_states(campaign_id).where(Submission.member_id == member_id)
-    return own.order_by(Submission.number.desc()).limit(1)
+    query = with_states(campaign_id).where(Submission.member_id == member_id)
+    return query.order_by(Submission.number.desc()).limit(1)
 
 
 def submission_view(row: Submission, state: ListState) -> SubmissionView:
-    """The value of a submission that is the latest of a list in *state*."""
+    """Build the view of a list's latest submission, given the list's *state*."""
     now = ListState.returned if state is ListState.draft else state
     return SubmissionView(
         row.id, row.campaign_id, row.member_id, row.number, row.digest, row.count, now, row.submitted_at
@@ -351,7 +357,7 @@ def submission_view(row: Submission, state: ListState) -> SubmissionView:
 
 
 def locked_list(session: Session, campaign_id: str, member_id: str) -> WorksList:
-    """The list, locked until the transaction ends. Raises `NotFound`."""
+    """Lock the list until the transaction ends and return it. Raise `NotFound` if there is none."""
     row = find_list(session, campaign_id, member_id)
     if row is None:
         raise NotFound
@@ -359,35 +365,35 @@ def locked_list(session: Session, campaign_id: str, member_id: str) -> WorksList
 
 
 def find_list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
-    """The list, or None before anything was put into it."""
+    """Return the list, or None if nothing has been added to it yet."""
     return session.scalars(
         sa.select(WorksList).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
     ).one_or_none()
 
 
 def count_rows(session: Session, list_id: str) -> int:
-    """How many rows the draft has."""
+    """Return the number of rows in the draft."""
     return session.scalar(sa.select(sa.func.count()).select_from(Work).where(Work.list_id == list_id)) or 0
 
 
 def last_number(session: Session, list_id: str) -> int:
-    """The highest number that a row has, or had when it was remarked on; 0 where there is none."""
+    """Return the highest row number in use or reserved by a remark, or 0."""
     last = session.scalar(sa.select(sa.func.max(Work.number)).where(Work.list_id == list_id)) or 0
     return max(last, remarks.last_place(session, list_id))
 
 
 def count_to_mend(session: Session, list_id: str) -> int:
-    """How many rows wait to be mended."""
+    """Return the number of invalid rows waiting to be fixed."""
     waiting = sa.select(sa.func.count()).select_from(InvalidRow).where(InvalidRow.list_id == list_id)
     return session.scalar(waiting) or 0
 
 
 def to_mend(session: Session, row: WorksList, number: int) -> InvalidRow:
-    """A row that waits to be mended. Raises `NotFound`."""
-    found = session.get(InvalidRow, (row.id, number))
-    if found is None:
+    """Return an invalid row, or raise `NotFound`."""
+    invalid_row = session.get(InvalidRow, (row.id, number))
+    if invalid_row is None:
         raise NotFound
-    return found
+    return invalid_row
 
 
 def _require_reader(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
@@ -398,7 +404,10 @@ def _require_reader(session: Session, act: Actor, campaign_id: str, member_id: s
 def require_own(
     session: Session, act: Actor, permission: Permission, campaign_id: str, member_id: str
 ) -> None:
-    """Drafts are their member's own: staff see what is submitted, and the system acts for the member."""
+    """Require *permission*, and raise `NotFound` for staff, because drafts are private to the member.
+
+    The system actor may act for the member.
+    """
     require_permission(act, permission, member_id=member_id)
     if act.member_id is None and act.person_id is not None:
         raise NotFound
@@ -408,7 +417,11 @@ def require_own(
 def open_list(
     session: Session, act: Actor, campaign_id: str, member_id: str, *, shown: int | None = None
 ) -> WorksList:
-    """The list, locked and open for changes; made if there is none yet; from returned back to draft."""
+    """Lock the list for editing and return it, creating it if necessary.
+
+    Raise `StaleDataError` if *shown* is not the current version, and `Conflict` if the list is submitted or
+    accepted.
+    """
     campaigns.require_joined(session, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is None:
@@ -437,7 +450,7 @@ def open_list(
 
 
 def touch(row: WorksList, act: Actor) -> None:
-    """The list was changed: a new version, and a draft again where it was returned."""
+    """Record a change: increment the version and move a returned list back to draft."""
     row.version += 1
     row.changed_at = act.at
     if row.state is ListState.returned:
@@ -445,7 +458,6 @@ def touch(row: WorksList, act: Actor) -> None:
 
 
 def upload_view(row: Upload) -> UploadView:
-    """The upload as others see it."""
     return UploadView(
         row.upload_id,
         row.file_name,

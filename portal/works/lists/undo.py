@@ -1,6 +1,6 @@
-"""The last change of a draft can be undone once: what it took out is kept aside for a day. For this room.
+"""Single-level undo for drafts. Removed rows are retained for a day. Private to this package.
 
-Nothing of it goes through this process: rows are copied inside the database, however many there are.
+Works are copied within the database and never loaded into the process, however many there are.
 """
 
 from __future__ import annotations
@@ -29,22 +29,24 @@ def remember(
     added_from: int | None,
     mending: bool = False,
 ) -> None:
-    """Before a change of the list *row*: keep the rows that it takes out, and from which number on it adds.
+    """Save undo data before the list *row* is changed, replacing that of the previous change.
 
-    *taken* is a condition on `Work`; *added_from* None where nothing is added. The change before it can
-    not be undone any more then. *mending*: it changes which rows wait to be mended.
+    *taken* is a condition on `DraftWork` that selects the rows the change removes. *added_from* is the first
+    row number that it adds, or None. Set *mending* if the change affects the invalid rows.
     """
     forget(session, row)
-    kept = new_id()
+    snapshot_id = new_id()
     chosen = sa.select(
-        sa.literal(kept, type_=_STAGED["upload_id"].type), _WORK["number"], *(_WORK[name] for name in _SAME)
+        sa.literal(snapshot_id, type_=_STAGED["upload_id"].type),
+        _WORK["number"],
+        *(_WORK[name] for name in _SAME),
     ).where(_WORK["list_id"] == row.id, taken)
     session.execute(sa.insert(StagedWork).from_select(["upload_id", "number", *_SAME], chosen))
     session.add(
         Undo(
             list_id=row.id,
             version=row.version + 1,
-            kept_id=kept,
+            kept_id=snapshot_id,
             added_from=added_from,
             changed_at=act.at,
             to_mend=_waiting(session, row) if mending else None,
@@ -54,16 +56,16 @@ def remember(
 
 
 def _waiting(session: Session, row: WorksList) -> list[dict[str, Any]]:
-    """The rows that wait to be mended: 2,000 at most, and seldom more than a few."""
-    found = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id))
-    return [{name: getattr(one, name) for name in _TO_MEND} for one in found]
+    """Serialize the list's invalid rows: at most 2,000, and usually only a few."""
+    invalid_rows = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id))
+    return [{name: getattr(invalid_row, name) for name in _TO_MEND} for invalid_row in invalid_rows]
 
 
 _TO_MEND: Final = ("number", "line", "cells", "problems")
 
 
 def forget(session: Session, row: WorksList) -> None:
-    """What was kept of the list's last change is not needed any more."""
+    """Delete the list's undo data."""
     old = session.get(Undo, row.id)
     if old is not None:
         session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == old.kept_id))
@@ -72,24 +74,24 @@ def forget(session: Session, row: WorksList) -> None:
 
 
 def is_possible(session: Session, row: WorksList) -> bool:
-    """Whether the list is as its last change left it, and that change is still kept."""
+    """Return True if undo data exists for the list's current version."""
     return session.scalar(sa.select(Undo.version).where(Undo.list_id == row.id)) == row.version
 
 
 def restore(session: Session, row: WorksList) -> None:
-    """Make the rows of the list what they were before its last change (which must be possible)."""
+    """Restore the rows to their state before the last change. Check `can_undo_change` first."""
     last = session.get_one(Undo, row.id)
     if last.added_from is not None:
         session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number >= last.added_from))
     chosen = sa.select(
         sa.literal(row.id, type_=_WORK["list_id"].type), _STAGED["number"], *(_STAGED[n] for n in _SAME)
     ).where(_STAGED["upload_id"] == last.kept_id)
-    again = sa.select(_STAGED["number"]).where(_STAGED["upload_id"] == last.kept_id)
-    session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number.in_(again)))
+    restored_numbers = sa.select(_STAGED["number"]).where(_STAGED["upload_id"] == last.kept_id)
+    session.execute(sa.delete(Work).where(Work.list_id == row.id, Work.number.in_(restored_numbers)))
     session.execute(sa.insert(Work).from_select(["list_id", "number", *_SAME], chosen))
     if last.added_from == 1:
         remarks.renumbered(session, row)
     if last.to_mend is not None:
         session.execute(sa.delete(InvalidRow).where(InvalidRow.list_id == row.id))
-        session.add_all(InvalidRow(list_id=row.id, **one) for one in last.to_mend)
+        session.add_all(InvalidRow(list_id=row.id, **values) for values in last.to_mend)
     forget(session, row)

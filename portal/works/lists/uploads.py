@@ -1,8 +1,8 @@
-"""Files with works: kept until the preview of what they would do is confirmed or thrown away. Use cases.
+"""Stage, preview, confirm and discard uploaded works files.
 
-The good rows wait in a table of their own, where they are put in many short transactions (on SQLite there
-is one writer for everybody); confirming copies them into the list inside the database, all or none. The
-file waits too, so that it can be read again in another way.
+Valid rows go into a staging table in many short transactions, because SQLite has a single writer. Confirming
+copies them into the list atomically, within the database. The file is retained too, so that it can be read
+again with other options.
 """
 
 from __future__ import annotations
@@ -49,15 +49,15 @@ from portal.works.repository import put, row_of
 
 SAMPLE: Final = 20
 BATCH: Final = 10_000
-"""Rows that are put aside in one transaction: a fifth of a second in which nobody else can write."""
+"""Rows staged per transaction, which blocks other writers for about 0.2 s."""
 _A_DAY: Final = 24 * 3600 * 1000
 
 
 @dataclass(frozen=True)
 class Compared:
-    """A file's rows held against the list of ``version``: which are there already, which stand twice.
+    """A file's rows compared with the list at ``version``: existing works, and repeats in the file.
 
-    ``gone`` works of the list are not in the file.
+    ``gone`` counts the listed works that are missing from the file.
     """
 
     pairs: Paired
@@ -70,34 +70,39 @@ class Compared:
 def compare(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, result: ReadResult, told: Told = silent
 ) -> Compared:
-    """Hold the rows of a file against the list and each other. It changes nothing, and can take seconds."""
+    """Compare a file's rows with the list and with each other. This is read-only and can take seconds."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = find_list(session, campaign_id, member_id)
-    numbers, there = draft(session, row.id) if row is not None else ((), WorkColumns.of(()))
+    numbers, existing = draft(session, row.id) if row is not None else ((), WorkColumns.of(()))
     rows = result.rows
     told(0, len(rows))
     repeated = keys.repeated(rows)
     lines = rows.fields["line"]
-    pairs = paired(there, numbers, rows, frozenset(column for _, column in result.mapping.taken))
+    pairs = paired(existing, numbers, rows, frozenset(column for _, column in result.mapping.taken))
     return Compared(
         pairs,
-        len(there) - len(rows) + pairs.new,
+        len(existing) - len(rows) + pairs.new,
         row.version if row is not None else 0,
         tuple((lines[first], lines[second]) for first, second in repeated),
     )
 
 
 def stage(session: Session, _act: Actor, *, upload_id: str, pairs: Paired, first: int, last: int) -> None:
-    """Put some rows of a file aside (from place *first*, before *last*). Whose they are: `keep_upload`."""
-    some = slice(first, last)
-    more = {"target": pairs.targets[some], "same": pairs.same[some]}
+    """Stage the rows at positions ``first:last``. `save_upload` attaches them to a list."""
+    batch = slice(first, last)
+    more = {"target": pairs.targets[batch], "same": pairs.same[batch]}
     put(
-        session, StagedWork.__table__, {"upload_id": upload_id}, pairs.works[some], first=first + 1, more=more
+        session,
+        StagedWork.__table__,
+        {"upload_id": upload_id},
+        pairs.works[batch],
+        first=first + 1,
+        more=more,
     )
 
 
 def unstage(session: Session, _act: Actor, *, upload_id: str) -> None:
-    """Take the rows of an upload away again."""
+    """Delete the staged rows of an upload."""
     session.execute(sa.delete(StagedWork).where(StagedWork.upload_id == upload_id))
 
 
@@ -113,11 +118,12 @@ def keep_upload(
     compared: Compared | None = None,
     staged: str | None = None,
 ) -> UploadView:
-    """Keep what was read of a file until it is confirmed; it replaces an earlier one that waits.
+    """Save a parsed file until it is confirmed, replacing any pending upload.
 
-    Reading (`portal.works.formats.spreadsheet.read`) happens before, outside of any transaction: it can take seconds.
-    So does, for a large file, comparing its rows (*compared*, else done here) and putting them aside
-    (*staged*: the id they were put aside under; then the file is kept elsewhere too).
+    Parse it first (`portal.works.formats.spreadsheet.read_works_file`), outside any transaction, as that can
+    take seconds. For a large file, also compare its rows (*compared*) and stage them (under the ID *staged*)
+    first; otherwise this function does both. If *staged* is given, the file itself must be in the temporary
+    file store.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id)
@@ -149,15 +155,24 @@ def keep_upload(
 def preview(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, most: int | None = None
 ) -> Preview:
-    """What confirming the waiting upload would do, with *most* of the problems. `NotFound` if none waits."""
+    """Return what confirming the pending upload would do, with at most *most* of its errors.
+
+    Raise `NotFound` if no upload is pending.
+    """
     require_own(session, act, Permission.works_upload, campaign_id, member_id)
     row, upload = _waiting(session, campaign_id, member_id)
     content = _content(upload)
     sample = sa.select(StagedWork).where(StagedWork.upload_id == upload.upload_id)
     return Preview(
         upload_view(upload),
-        tuple(row_of(one) for one in session.scalars(sample.order_by(StagedWork.number).limit(SAMPLE))),
-        tuple(RowProblem(line, column, from_json(said)) for line, column, said in content["problems"][:most]),
+        tuple(
+            row_of(staged_work)
+            for staged_work in session.scalars(sample.order_by(StagedWork.number).limit(SAMPLE))
+        ),
+        tuple(
+            RowProblem(line, column, from_json(message))
+            for line, column, message in content["problems"][:most]
+        ),
         len(content["problems"]),
         _mapping(content["mapping"]),
         ReadOptions(*content["how"]),
@@ -174,24 +189,24 @@ def preview(
 def file_of(
     session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> tuple[UploadView, bytes | None]:
-    """The waiting file, to be read again; None for the bytes where it is among the passing files."""
+    """Return the pending upload and its bytes, which are None if it is in the temporary file store."""
     require_own(session, act, Permission.works_upload, campaign_id, member_id)
     _row, upload = _waiting(session, campaign_id, member_id)
     return upload_view(upload), upload.file
 
 
-# --- what columns hold ----------------------------------------------------------------------------
+# --- Saved column choices ---
 
 
 def remembered(session: Session, act: Actor, *, member_id: str) -> Mapping[str, Column | None]:
-    """What the member has said of the columns of its files, by `normalize_header` name."""
+    """Return the member's saved column choices, keyed by `normalize_header` name."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     rows = session.scalars(sa.select(MemberColumn).where(MemberColumn.member_id == member_id))
     return {row.name: Column(row.holds) if row.holds else None for row in rows}
 
 
 def remember(session: Session, act: Actor, *, member_id: str, said: Mapping[str, Column | None]) -> None:
-    """Keep what the member says of columns, by their names in the file, for its next file."""
+    """Save the member's column choices, keyed by header, for its next file."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     for name, column in said.items():
         if 0 < len(key := normalize_header(name)) <= 200:
@@ -199,17 +214,19 @@ def remember(session: Session, act: Actor, *, member_id: str, said: Mapping[str,
     session.flush()
 
 
-# --- confirming -----------------------------------------------------------------------------------
+# --- Confirming ---
 
 
 def confirm_upload(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool = False
 ) -> int:
-    """Put the waiting upload's good rows into the list; how many of them say something new.
+    """Import the pending upload's valid rows into the list and return the number written.
 
-    They take the place of all its rows or, with *add*, of those that they are, and the new ones come after.
-    Rows with something wrong wait to be mended. *shown* is the reading on the screen: `StaleDataError` if there was
-    another since, or the list was changed.
+    By default they replace all rows. With *add*, changed rows replace their matches, new rows are appended,
+    and unchanged rows are not counted. Invalid rows are stored to be fixed.
+
+    *shown* is the ID of the previewed upload. Raise `StaleDataError` if the file was read again or the list
+    has changed since.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list(session, act, campaign_id, member_id)
@@ -226,9 +243,9 @@ def confirm_upload(
     require_room(session, row, content["new"] if add else upload.rows, add=add)
     before = last_number(session, row.id) if add else 0
     staged = StagedWork.__table__.columns
-    mine = staged["upload_id"] == upload.upload_id
+    in_upload = staged["upload_id"] == upload.upload_id
     replaced = Work.number.in_(
-        sa.select(staged["target"]).where(mine, staged["target"].is_not(None), ~staged["same"])
+        sa.select(staged["target"]).where(in_upload, staged["target"].is_not(None), ~staged["same"])
     )
     undo.remember(
         session, act, row, taken=replaced if add else sa.true(), added_from=before + 1, mending=True
@@ -247,7 +264,7 @@ def confirm_upload(
 
 
 def _copy(session: Session, upload_id: str, list_id: str, before: int, *, add: bool) -> None:
-    """The staged rows into the list, without a way through this process."""
+    """Copy the staged rows into the list, within the database."""
     work, staged = Work.__table__.columns, StagedWork.__table__.columns
     same = [column.name for column in staged if column.name not in {"upload_id", "number", "target", "same"}]
     number = staged["number"] + before
@@ -264,25 +281,25 @@ def _copy(session: Session, upload_id: str, list_id: str, before: int, *, add: b
 def _settle_what_waits(
     session: Session, row: WorksList, upload: Upload, unread: Sequence[Mapping[str, Any]] | None
 ) -> None:
-    """Rows of earlier files wait no longer once a file has them again, right or wrong; *unread* None: any."""
+    """Delete earlier invalid rows that the new file has again, valid or not; all if *unread* is None."""
     waiting = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id)).all()
     if unread is not None and waiting:
-        names = {_called(one.cells) for one in waiting}
+        names = {_called(invalid_row.cells) for invalid_row in waiting}
         staged = sa.select(StagedWork.code, StagedWork.title).where(
             StagedWork.upload_id == upload.upload_id,
             sa.or_(StagedWork.code.in_(names), StagedWork.title.in_(names)),
         )
-        again = {name for found in session.execute(staged) for name in found} | {
-            _called(one["cells"]) for one in unread
+        resubmitted = {name for staged_row in session.execute(staged) for name in staged_row} | {
+            _called(entry["cells"]) for entry in unread
         }
-        waiting = [one for one in waiting if _called(one.cells) in again]
-    for one in waiting:
-        session.delete(one)
+        waiting = [invalid_row for invalid_row in waiting if _called(invalid_row.cells) in resubmitted]
+    for invalid_row in waiting:
+        session.delete(invalid_row)
     session.flush()
 
 
 def _called(cells: Mapping[str, str]) -> str:
-    """By what a row of texts is known again: its member's own code, else its title, else all that it says."""
+    """Identify a raw row by the member's own code, else by its title, else by all its cells."""
     names = (cells.get(column) for column in (Column.code, *TITLES))
     return next(filter(None, names), "\n".join(sorted(cells.values())))
 
@@ -292,12 +309,12 @@ def _wait_to_be_mended(session: Session, row: WorksList, unread: Sequence[Mappin
     db.bulk_insert(
         session,
         InvalidRow.__table__,
-        ({"list_id": row.id, "number": n, **one} for n, one in enumerate(unread, last + 1)),
+        ({"list_id": row.id, "number": n, **entry} for n, entry in enumerate(unread, last + 1)),
     )
 
 
 def discard_upload(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
-    """Throw the waiting upload away; the list stays as it is."""
+    """Discard the pending upload, leaving the list unchanged."""
     require_own(session, act, Permission.works_upload, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
     if row is not None:
@@ -312,28 +329,34 @@ def _drop(session: Session, row: WorksList) -> None:
 
 
 def sweep(session: Session, act: Actor) -> int:
-    """Take away rows put aside over a day ago, for an upload that never came to be or an undo; how many."""
+    """Delete undo data and orphaned staged rows older than a day. Return the number of staged rows."""
     session.execute(sa.delete(Undo).where(Undo.changed_at < act.at - timedelta(milliseconds=_A_DAY)))
-    day_ago = f"{int(act.at.timestamp() * 1000) - _A_DAY:012x}"  # ids begin with their time
-    wanted = sa.union(sa.select(Upload.upload_id), sa.select(Undo.kept_id))
-    orphans = sa.delete(StagedWork).where(StagedWork.upload_id < day_ago, StagedWork.upload_id.not_in(wanted))
+    day_ago = f"{int(act.at.timestamp() * 1000) - _A_DAY:012x}"  # UUIDv7 IDs start with their timestamp.
+    referenced = sa.union(sa.select(Upload.upload_id), sa.select(Undo.kept_id))
+    orphans = sa.delete(StagedWork).where(
+        StagedWork.upload_id < day_ago, StagedWork.upload_id.not_in(referenced)
+    )
     return len(session.execute(orphans.returning(StagedWork.number)).all())
 
 
-# --- what is kept of a reading --------------------------------------------------------------------
+# --- Stored parse results ---
 
 
 def _pack(result: ReadResult, compared: Compared) -> bytes:
     problems: dict[int, list[Any]] = {}
-    for one in result.problems:
-        problems.setdefault(one.line, []).append(
-            [one.holds.value if one.holds else "", one.sentence.as_json()]
+    for problem in result.problems:
+        problems.setdefault(problem.line, []).append(
+            [problem.holds.value if problem.holds else "", problem.sentence.as_json()]
         )
     content = {
         "problems": [[p.line, p.column, p.sentence.as_json()] for p in result.problems],
         "unread": [
-            {"line": one.line, "cells": dict(one.cells), "problems": problems.get(one.line, [])}
-            for one in result.unread
+            {
+                "line": invalid_row.line,
+                "cells": dict(invalid_row.cells),
+                "problems": problems.get(invalid_row.line, []),
+            }
+            for invalid_row in result.unread
         ],
         "mapping": [
             result.mapping.row,
