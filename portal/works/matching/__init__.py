@@ -1,1 +1,1 @@
-"""Match keys, diff, fuzzy matching; no I/O."""
+"""Match keys, list diffs and fuzzy duplicate detection. No I/O."""

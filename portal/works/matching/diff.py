@@ -1,4 +1,4 @@
-"""Which works of a new table are in the list already, and which of them say something else now. Pure."""
+"""Match the works of an imported table to an existing list, and diff two versions of a list."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from portal.works.matching.titles import title_key, title_keys
 
 COMPARED: Final = tuple(name for name in FIELDS if name != "line")
 ALIKE: Final = 0.5
-"""How much two titles must have in common (from 0 to 1) for one to be the other, corrected in its place."""
+"""Minimum similarity (0 to 1) for a title at the same position to count as a correction."""
 
 
 @dataclass(frozen=True)
 class Paired:
-    """For each work of the new table its number in the list (None: new), and whether it says the same.
+    """For each imported work, its row number in the list (None if new) and whether it is unchanged.
 
-    ``works`` are those of the table; what it has no column for, they have from the list.
+    ``works`` are the imported works, with the fields that the table lacks filled in from the list.
     """
 
     works: WorkColumns
@@ -34,12 +34,12 @@ class Paired:
 
     @property
     def new(self) -> int:
-        """How many are not in the list."""
+        """The number of works that are not in the list."""
         return self.targets.count(None)
 
     @property
     def changed(self) -> int:
-        """How many are, and say something else."""
+        """The number of works that are in the list with different values."""
         return len(self.targets) - self.new - sum(self.same)
 
 
@@ -49,118 +49,126 @@ ALL: Final = frozenset(Column)
 def paired(
     there: WorkColumns, numbers: Sequence[int], given: WorkColumns, columns: frozenset[Column] = ALL
 ) -> Paired:
-    """Find *given* again among the works *there*, whose *numbers* are given; each is found once at most.
+    """Match the imported works *given* one-to-one to the existing works *there*, numbered *numbers*.
 
-    *columns* are those that the new table has. A work of which it says nothing new is found first; then the
-    same code of the member's own, identifier, address, or title, kind and year tells, the surest first. What
-    stands at several works tells nothing. Without kind or year, a title that stands once is enough.
+    *columns* are the columns of the imported table. Unchanged works are matched first. The rest are matched
+    by the member's own code, an identifier, the URL, or title, kind and year, in that order of reliability. A
+    key that several works share is ignored. If the table has no kind or no year, a unique title is
+    sufficient.
     """
     if not there or not given:
         return Paired(given, (None,) * len(given), (False,) * len(given))
-    found = _alike(there, given, [name for name in COMPARED if _said(name, columns)])
+    matches = _alike(there, given, [name for name in COMPARED if _said(name, columns)])
     by_title = not {Column.kind, Column.published} <= columns
-    left = sorted(set(range(len(there))) - set(found))
-    new = [at for at, place in enumerate(found) if place is None]
+    left = sorted(set(range(len(there))) - set(matches))
+    new = [index for index, position in enumerate(matches) if position is None]
     if left and new:
-        theirs, ours = WorkColumns.of(there[place] for place in left), WorkColumns.of(given[at] for at in new)
-        for at, place in zip(new, _by_keys(theirs, ours, by_title=by_title), strict=True):
-            found[at] = None if place is None else left[place]
-    works = _completed(there, given, found, columns)
-    old, now = [there.fields[name] for name in COMPARED], [works.fields[name] for name in COMPARED]
+        unmatched_existing, unmatched_imported = (
+            WorkColumns.of(there[position] for position in left),
+            WorkColumns.of(given[index] for index in new),
+        )
+        for index, position in zip(
+            new, _by_keys(unmatched_existing, unmatched_imported, by_title=by_title), strict=True
+        ):
+            matches[index] = None if position is None else left[position]
+    works = _completed(there, given, matches, columns)
+    old, current = [there.fields[name] for name in COMPARED], [works.fields[name] for name in COMPARED]
     same = tuple(
-        place is not None and all(a[place] == b[at] for a, b in zip(old, now, strict=True))
-        for at, place in enumerate(found)
+        position is not None and all(a[position] == b[index] for a, b in zip(old, current, strict=True))
+        for index, position in enumerate(matches)
     )
-    return Paired(works, tuple(None if place is None else numbers[place] for place in found), same)
+    return Paired(works, tuple(None if position is None else numbers[position] for position in matches), same)
 
 
-def _alike(there: WorkColumns, given: WorkColumns, names: Sequence[str]) -> list[int | None]:
-    """For each of *given* a work that says the same in these fields: any of them will do."""
-    places: dict[tuple[Any, ...], list[int]] = {}
-    for at, row in enumerate(zip(*(there.fields[name] for name in names), strict=True)):
-        places.setdefault(row, []).append(at)
-    for some in places.values():
-        some.reverse()
-    rows = zip(*(given.fields[name] for name in names), strict=True)
-    return [places[row].pop() if places.get(row) else None for row in rows]
+def _alike(existing: WorkColumns, imported: WorkColumns, names: Sequence[str]) -> list[int | None]:
+    """Return, for each imported work, the index of an unused existing work equal in these fields."""
+    indexes_by_values: dict[tuple[Any, ...], list[int]] = {}
+    for index, row in enumerate(zip(*(existing.fields[name] for name in names), strict=True)):
+        indexes_by_values.setdefault(row, []).append(index)
+    for indexes in indexes_by_values.values():
+        indexes.reverse()
+    rows = zip(*(imported.fields[name] for name in names), strict=True)
+    return [indexes_by_values[row].pop() if indexes_by_values.get(row) else None for row in rows]
 
 
-def _by_keys(there: WorkColumns, given: WorkColumns, *, by_title: bool) -> list[int | None]:
-    """For each of *given* the work that shares its surest key, which no other on either side has."""
-    places: dict[str, int] = {}
-    for at, keys in enumerate(_keys(there, by_title=by_title)):
+def _by_keys(existing: WorkColumns, imported: WorkColumns, *, by_title: bool) -> list[int | None]:
+    """Match each imported work by its most reliable key that is unique on both sides."""
+    positions: dict[str, int] = {}
+    for index, keys in enumerate(_keys(existing, by_title=by_title)):
         for key in keys:
-            places[key] = at
-    taken: set[int] = set()
-    found: list[int | None] = []
-    for at, keys in enumerate(_keys(given, by_title=by_title)):
-        place = next(
+            positions[key] = index
+    matched: set[int] = set()
+    matches: list[int | None] = []
+    for index, keys in enumerate(_keys(imported, by_title=by_title)):
+        position = next(
             (
-                places[key]
+                positions[key]
                 for key in keys
-                if key in places
-                and places[key] not in taken
-                and not (key.startswith("title:") and differ(there[places[key]], given[at]))
+                if key in positions
+                and positions[key] not in matched
+                and not (key.startswith("title:") and differ(existing[positions[key]], imported[index]))
             ),
             None,
         )
-        found.append(place)
-        if place is not None:
-            taken.add(place)
-    return found
+        matches.append(position)
+        if position is not None:
+            matched.add(position)
+    return matches
 
 
 def differ(one: WorkRow, other: WorkRow) -> bool:
-    """Whether two works of one title are two: by their numbers, or by the codes their member gave them."""
+    """Return True if two works with the same title are distinct, by their keys or the member's codes."""
     return certainly_different(one, other) or bool(one.code and other.code and one.code != other.code)
 
 
 def _keys(works: WorkColumns, *, by_title: bool) -> Iterator[tuple[str, ...]]:
-    """What each work can be found by, the surest first; without what stands at several."""
+    """Yield each work's lookup keys, most reliable first, omitting those that several works share."""
     titles = title_keys(works.fields["title"]) if by_title else [""] * len(works)
-    every = []
+    keys_per_work = []
     for code, keys, title in zip(works.fields["code"], keys_each(works), titles, strict=True):
-        some = (f"code:{code}" if code else "", *keys, f"title:{title}" if title else "")
-        every.append(tuple(dict.fromkeys(key for key in some if key)))
-    count = Counter(key for keys in every for key in keys)
-    return (tuple(key for key in keys if count[key] == 1) for keys in every)
+        candidates = (f"code:{code}" if code else "", *keys, f"title:{title}" if title else "")
+        keys_per_work.append(tuple(dict.fromkeys(key for key in candidates if key)))
+    count = Counter(key for keys in keys_per_work for key in keys)
+    return (tuple(key for key in keys if count[key] == 1) for keys in keys_per_work)
 
 
 def _said(name: str, columns: frozenset[Column]) -> bool:
-    """Whether a table with these columns says everything about a field."""
+    """Return True if a table with these columns fully specifies the field."""
     if name == "identifiers":
         return Column.identifiers in columns
     return Column(name) in columns
 
 
 def _completed(
-    there: WorkColumns, given: WorkColumns, found: Sequence[int | None], columns: frozenset[Column]
+    existing: WorkColumns, imported: WorkColumns, matches: Sequence[int | None], columns: frozenset[Column]
 ) -> WorkColumns:
-    """*given* with what the table could not say taken from where each was *found*."""
+    """Fill in the fields that the imported table lacks from each work's match."""
     schemes = frozenset(Scheme) & columns
-    fields = dict(given.fields)
+    fields = dict(imported.fields)
     for name in COMPARED:
         if _said(name, columns):
             continue
-        old = there.fields[name]
+        old = existing.fields[name]
         if name == "identifiers" and schemes:
             fields[name] = [
                 new
-                if place is None
-                else distinct((*new, *(one for one in old[place] if one.scheme not in schemes)))
-                for new, place in zip(given.fields[name], found, strict=True)
+                if position is None
+                else distinct(
+                    (*new, *(identifier for identifier in old[position] if identifier.scheme not in schemes))
+                )
+                for new, position in zip(imported.fields[name], matches, strict=True)
             ]
         else:
             fields[name] = [
-                new if place is None else old[place]
-                for new, place in zip(given.fields[name], found, strict=True)
+                new if position is None else old[position]
+                for new, position in zip(imported.fields[name], matches, strict=True)
             ]
     return WorkColumns(fields)
 
 
 @dataclass(frozen=True)
 class Difference:
-    """One work that was added (``before`` None), taken out (``after`` None) or changed in ``fields``."""
+    """A work that was added (``before`` is None), removed (``after`` is None) or changed in ``fields``."""
 
     before: WorkRow | None
     after: WorkRow | None
@@ -168,72 +176,78 @@ class Difference:
 
 
 def changed_fields(before: WorkRow, after: WorkRow) -> tuple[str, ...]:
-    """The fields in which two states of one work differ."""
+    """Return the fields that differ between two versions of a work."""
     return tuple(name for name in COMPARED if getattr(before, name) != getattr(after, name))
 
 
 def differences(before: WorkColumns, after: WorkColumns) -> tuple[Difference, ...]:
-    """What has changed from one state of a list to another: first changed and new works, then those gone."""
+    """Return the differences between two versions of a list: changed and new works, then removed ones."""
     targets = followed(before, after)
     same = [before.fields[name] for name in COMPARED], [after.fields[name] for name in COMPARED]
     changes = []
-    for place, target in enumerate(targets):
+    for position, target in enumerate(targets):
         if target is None:
-            changes.append(Difference(None, after[place]))
-        elif any(old[target] != new[place] for old, new in zip(*same, strict=True)):
-            old, row = before[target], after[place]
+            changes.append(Difference(None, after[position]))
+        elif any(old[target] != new[position] for old, new in zip(*same, strict=True)):
+            old, row = before[target], after[position]
             changes.append(Difference(old, row, changed_fields(old, row)))
-    kept = set(targets)
-    return (*changes, *(Difference(row, None) for at, row in enumerate(before) if at not in kept))
+    matched = set(targets)
+    return (*changes, *(Difference(row, None) for index, row in enumerate(before) if index not in matched))
 
 
 def followed(before: WorkColumns, after: WorkColumns) -> list[int | None]:
-    """For each work of *after* its place in *before*, an earlier state of the same list; None: it is new.
+    """Return the index in *before* of each work in *after*, a later version of the list; None if new.
 
-    More is taken for the same than in a new file (`paired`), where nobody has looked yet: here a work whose
-    kind or year was corrected is found by its title, and one whose title was, by its place and a like title.
+    This is more lenient than `match_imported_works`, which handles unreviewed files. A work whose kind or
+    year was corrected is matched by title, and one whose title was corrected by position and title
+    similarity.
     """
-    targets = _alike(before, after, COMPARED)  # mostly they are nearly all
+    targets = _alike(before, after, COMPARED)  # This usually matches nearly all works.
     left = sorted(set(range(len(before))) - set(targets))
-    new = [place for place, target in enumerate(targets) if target is None]
+    new = [position for position, target in enumerate(targets) if target is None]
     if left and new:
-        there, given = (
-            WorkColumns.of(before[at] for at in left),
-            WorkColumns.of(after[place] for place in new),
+        unmatched_before, unmatched_after = (
+            WorkColumns.of(before[index] for index in left),
+            WorkColumns.of(after[position] for position in new),
         )
-        for place, target in zip(new, paired(there, left, given).targets, strict=True):
-            targets[place] = target
+        for position, target in zip(
+            new, paired(unmatched_before, left, unmatched_after).targets, strict=True
+        ):
+            targets[position] = target
         _look_closer(before, after, targets, set(left) - set(targets))
     return targets
 
 
 def _look_closer(before: WorkColumns, after: WorkColumns, targets: list[int | None], gone: set[int]) -> None:
-    """Find works again that have no key in common with what they were; *gone*: those not found yet."""
+    """Match works that share no key with their old version. *gone* holds the unmatched old indexes."""
     by_title: dict[str, list[int]] = {}
-    for at in sorted(gone):
-        by_title.setdefault(title_key(before.fields["title"][at]), []).append(at)
-    for place, target in enumerate(targets):
+    for index in sorted(gone):
+        by_title.setdefault(title_key(before.fields["title"][index]), []).append(index)
+    for position, target in enumerate(targets):
         if target is None:
-            alike = by_title.get(title_key(after.fields["title"][place]), [])
-            found = next((at for at in alike if at in gone and not differ(before[at], after[place])), None)
-            if found is None:
-                found = _in_its_place(before, after, targets, gone, place)
-            if found is not None:
-                targets[place] = found
-                gone.discard(found)
+            alike = by_title.get(title_key(after.fields["title"][position]), [])
+            match = next(
+                (index for index in alike if index in gone and not differ(before[index], after[position])),
+                None,
+            )
+            if match is None:
+                match = _in_its_place(before, after, targets, gone, position)
+            if match is not None:
+                targets[position] = match
+                gone.discard(match)
 
 
 def _in_its_place(
     before: WorkColumns, after: WorkColumns, targets: Sequence[int | None], gone: set[int], place: int
 ) -> int | None:
-    """The work that stood where this one stands, right after the same neighbour, if it could be this one."""
+    """Return the old work that followed the same neighbour, if it could be this work."""
     neighbour = targets[place - 1] if place else -1
     at = None if neighbour is None else neighbour + 1
     return at if at in gone and could_be(before[at], after[place]) else None
 
 
 def could_be(before: WorkRow, after: WorkRow) -> bool:
-    """Whether a work at the same place can be the same one with another title."""
+    """Return True if two works at the same position could be one work with a corrected title."""
     if differ(before, after):
         return False
     titles = title_key(before.title), title_key(after.title)

@@ -1,7 +1,7 @@
-"""Works of one list that may be one, for a person to judge: by what they share, or by near titles. Pure.
+"""Find possible duplicates within one list, by shared keys or fuzzy title matching, for review.
 
-Nobody compares all pairs: two titles that are nearly the same have one of their rarest pairs of letters in
-common. What tells the parts of a series apart (a number, 前編, 劇場版 …) is never taken for a slip.
+Not all pairs are compared: two nearly equal titles share one of their rarest bigrams. Text that distinguishes
+the parts of a series (a number, 前編, 劇場版 and so on) is never treated as a typo.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ from portal.works.matching.keys import OFTEN, certainly_different, keys_each, re
 from portal.works.matching.titles import spaced
 
 ALIKE: Final = 87
-"""Percent; one letter in eight is another one."""
+"""Minimum title similarity in percent: about one character in eight may differ."""
 WORDS_ALIKE: Final = 75
-"""Percent, of the words that are not the same; one letter in four is another one."""
+"""Minimum similarity in percent of the words that differ: one character in four may differ."""
 CROWD: Final = 100
-"""A pair of letters that more titles have among their rarest says nothing."""
+"""A bigram is ignored if more titles than this have it among their rarest."""
 
 _TITLES: Final = ("title", "title_ja", "title_en")
 
 
 class Pair(NamedTuple):
-    """Two works of a list, by place from 0; how alike in percent (100: surely), and by what."""
+    """The indexes of two works, their similarity in percent (100 is certain) and the reason."""
 
     first: int
     second: int
@@ -41,7 +41,7 @@ class Pair(NamedTuple):
 
 
 def doubles(works: WorkColumns) -> tuple[Pair, ...]:
-    """The pairs that seem to be one work: the sure ones in the order of the list, then the most alike."""
+    """Return likely duplicates: certain ones in list order, then the others by decreasing similarity."""
     keys = keys_each(works)
     sure = {}
     for pair in repeated(works):
@@ -52,63 +52,63 @@ def doubles(works: WorkColumns) -> tuple[Pair, ...]:
 
 
 def alike(one: WorkRow, other: WorkRow) -> tuple[int, LazyMessage] | None:
-    """How alike two works are in percent, and by what; None where they are not to be taken for one."""
-    found = doubles(WorkColumns.of((one, other)))
-    return (found[0].score, found[0].why) if found else None
+    """Return the similarity of two works in percent and the reason, or None if they are distinct."""
+    pairs = doubles(WorkColumns.of((one, other)))
+    return (pairs[0].score, pairs[0].why) if pairs else None
 
 
 def near(works: WorkColumns, *, besides: Container[tuple[int, int]] = ()) -> tuple[Pair, ...]:
-    """Works of one kind, published within a year of each other, whose titles differ in few letters.
+    """Return pairs with similar titles, the same kind and years at most one apart, best match first.
 
-    Pairs that are told already (*besides*) are left out.
-    The most alike come first. Titles that differ in a number are never near; nor is one that many works have.
+    Pairs in *besides* are omitted. Titles that differ in a number never match, nor does a title that many
+    works share.
     """
     groups: dict[tuple[str, ...], dict[str, set[int]]] = defaultdict(lambda: defaultdict(set))
     kinds = works.fields["kind"]
     for name in _TITLES:
-        for place, text in enumerate(spaced(works.fields[name])):
+        for position, text in enumerate(spaced(works.fields[name])):
             if text:
-                groups[kinds[place], *_parts(text)][text].add(place)
+                groups[kinds[position], *_parts(text)][text].add(position)
     scores: dict[tuple[int, int], int] = {}
     for titles in groups.values():
         for first, second, score in _alike(titles):
             for pair in _places(titles, first, second):
                 scores[pair] = max(score, scores.get(pair, 0))
     years = [int(day[:4]) if day else None for day in works.fields["published"]]
-    found = [
+    pairs = [
         Pair(a, b, score, msg("titles %(score)s %% alike", score=score))
         for (a, b), score in scores.items()
         if (a, b) not in besides and _near_years(years[a], years[b]) and not _apart(works[a], works[b])
     ]
-    return tuple(sorted(found, key=lambda one: (-one.score, one.first, one.second)))
+    return tuple(sorted(pairs, key=lambda pair: (-pair.score, pair.first, pair.second)))
 
 
-# --- what two works have in common ----------------------------------------------------------------
+# --- Shared keys ---
 
 
-def _same(key: str, one: WorkRow, other: WorkRow) -> LazyMessage | None:
-    """What two works have in common by this key of `portal.works.matching.keys`; None for parts of a series."""
-    by, _, what = key.partition(":")
-    if by == "id":
-        return msg("same %(number)s", number=NAMES[Scheme(what.partition(":")[0])])
-    if by == "at":
+def _same(key: str, first: WorkRow, second: WorkRow) -> LazyMessage | None:
+    """Describe what two works with this match key share. Return None for parts of a series."""
+    key_type, _, value = key.partition(":")
+    if key_type == "id":
+        return msg("same %(number)s", number=NAMES[Scheme(value.partition(":")[0])])
+    if key_type == "at":
         return msg("same web address")
-    if _apart(one, other):
+    if _apart(first, second):
         return None
-    return msg("same title, kind and year") if one.published else msg("same title and kind")
+    return msg("same title, kind and year") if first.published else msg("same title and kind")
 
 
-def _apart(one: WorkRow, other: WorkRow) -> bool:
-    """Whether two works say themselves that they are two, or in some language are parts of a series."""
-    if certainly_different(one, other):
+def _apart(first: WorkRow, second: WorkRow) -> bool:
+    """Return True if two works are certainly distinct, or are parts of a series in any language."""
+    if certainly_different(first, second):
         return True
-    titles = [(getattr(one, name), getattr(other, name)) for name in _TITLES]
+    titles = [(getattr(first, name), getattr(second, name)) for name in _TITLES]
     both = [pair for pair in titles if all(pair) and pair[0] != pair[1]]
     return any(_parts(a) != _parts(b) for a, b in map(spaced, both) if a and b)
 
 
-def _near_years(one: int | None, other: int | None) -> bool:
-    return one is None or other is None or abs(one - other) <= 1
+def _near_years(first: int | None, second: int | None) -> bool:
+    return first is None or second is None or abs(first - second) <= 1
 
 
 _PART: Final = re.compile(
@@ -120,18 +120,18 @@ _PART: Final = re.compile(
 
 
 def _parts(text: str) -> list[str]:
-    """What a title says of the part of a series that it is: titles in which this differs are two."""
+    """Return a title's series part markers. Titles whose markers differ are distinct works."""
     return _PART.findall(text)
 
 
-# --- titles with few letters different ------------------------------------------------------------
+# --- Similar titles ---
 
 
 _SMALL: Final = frozenset(("a", "an", "and", "of", "the", "to", "in", "on", "no", "wa", "ga", "wo", "de"))
 
 
 def _alike(titles: dict[str, set[int]]) -> Iterator[tuple[str, str, int]]:
-    """Pairs of titles that are at least `ALIKE`, and each title that several works have with itself."""
+    """Yield title pairs that reach `MIN_TITLE_SIMILARITY`, and pair each repeated title with itself."""
     named = {title: title.replace(" ", "") for title, places in titles.items() if len(places) <= OFTEN}
     yield from ((title, title, 100) for title in named if len(titles[title]) > 1)
     if len(named) < 2:
@@ -140,11 +140,11 @@ def _alike(titles: dict[str, set[int]]) -> Iterator[tuple[str, str, int]]:
     count = Counter(chain.from_iterable(grams.values()))
     index: dict[str, list[str]] = defaultdict(list)
     for title, text in named.items():
-        for gram in sorted(grams[title], key=lambda one: (count[one], one))[: _telling(len(text))]:
+        for gram in sorted(grams[title], key=lambda bigram: (count[bigram], bigram))[: _telling(len(text))]:
             index[gram].append(title)
     seen: set[tuple[str, str]] = set()
-    for some in index.values():
-        for pair in combinations(some, 2) if len(some) <= CROWD else ():
+    for candidates in index.values():
+        for pair in combinations(candidates, 2) if len(candidates) <= CROWD else ():
             if pair not in seen:
                 seen.add(pair)
                 score = ratio(named[pair[0]], named[pair[1]], score_cutoff=ALIKE)
@@ -152,17 +152,18 @@ def _alike(titles: dict[str, set[int]]) -> Iterator[tuple[str, str, int]]:
                     yield *pair, int(score)
 
 
-def _is_slip(one: str, other: str) -> bool:
-    """Whether titles differ inside words: a whole word more, or another one, is another work of a series."""
-    words = [one.split(), other.split()]
+def _is_slip(first: str, second: str) -> bool:
+    """Return True if titles differ only within words. An extra or different word means another work."""
+    words = [first.split(), second.split()]
     left = ["".join(w for w in words[n] if w not in words[1 - n] and w not in _SMALL) for n in (0, 1)]
     return left == ["", ""] or ratio(*left) >= WORDS_ALIKE
 
 
 def _telling(length: int) -> int:
-    """Of a title of so many letters, how many rare pairs are enough that a near one has one of them.
+    """Return how many rare bigrams of a title to index so that any similar title shares one.
 
-    A near title is (200 - ALIKE) / ALIKE times as long at most; each letter too many or too few spoils two.
+    With S = `MIN_TITLE_SIMILARITY`, a similar title is at most (200 - S) / S times as long, and each inserted
+    or deleted character destroys two bigrams.
     """
     spoilt = (100 - ALIKE) / 100 * length * (1 + (200 - ALIKE) / ALIKE)
     return 2 * int(spoilt) + 1

@@ -1,18 +1,17 @@
-"""Which works stand in the lists of two members: by keys, never by comparing all pairs. Pure.
+"""Find works that several members list, using match keys instead of comparing all pairs.
 
-Two rows of different members are the same work if they share
+Rows of different members are the same work if they share:
 
-- an identifier, or
-- the address of a catalogue entry, or
-- a normalised title, kind and year,
+- an identifier,
+- the URL of a catalogue entry, or
+- a normalized title, kind and year.
 
-unless what they say for certain differs: two different addresses within one catalogue, two different
-numbers of one scheme, or two seasons named in the titles of one language, are two works, however alike
-the other titles (parts and seasons often have one Japanese title). Near titles are for a person to
-judge: `portal.works.matching.fuzzy`.
+A title match is rejected if the rows contradict each other: different URLs in one catalogue, different
+identifiers of one scheme, or different seasons in the titles of one language (parts and seasons often share a
+Japanese title). Similar titles are left for a user to judge; see `portal.works.matching.fuzzy`.
 
-A title that stands at many rows of one list (無題, Untitled) names none of them, nor does an address that
-stands at more than one: it is that of a company or a series.
+A title that many rows of one list share (無題, Untitled) identifies none of them. Nor does a URL that occurs
+more than once in a list, as it belongs to a company or a series.
 """
 
 from __future__ import annotations
@@ -32,12 +31,12 @@ from portal.works.fields.work import OtherTitle, TitleType, WorkRow
 from portal.works.matching.titles import title_keys
 
 OFTEN: Final = 20
-"""A title, kind and year that more rows of one list have says nothing."""
+"""A title, kind and year shared by more rows of one list than this does not identify a work."""
 
 
 @dataclass(frozen=True)
 class Listed:
-    """A row as it stands in a member's list. ``number`` is its place there, from 1."""
+    """A row of a member's list. ``number`` is its one-based position."""
 
     member_id: str
     number: int
@@ -46,9 +45,9 @@ class Listed:
 
 @dataclass(frozen=True)
 class Shared:
-    """One work that stands in the lists of two or more members.
+    """A work that two or more members list.
 
-    ``key`` names it; the same lists give the same key. ``rows`` are ordered by member and number.
+    ``key`` identifies it, and is the same for the same lists. ``rows`` are ordered by member and number.
     """
 
     key: str
@@ -56,11 +55,11 @@ class Shared:
 
     @property
     def member_ids(self) -> tuple[str, ...]:
-        """The members that list it, sorted."""
-        return tuple(sorted({one.member_id for one in self.rows}))
+        """The sorted IDs of the members that list the work."""
+        return tuple(sorted({entry.member_id for entry in self.rows}))
 
 
-# --- keys -----------------------------------------------------------------------------------------
+# --- Keys ---
 
 _ADDRESS: Final = re.compile(
     r"[a-z][a-z0-9+.-]*://(?:[^/?#@]*@)?(?:www\.)?([^/?#:\[\]]+)(?::[0-9]*)?(/[^?#]*)?(\?[^#]+)?",
@@ -69,48 +68,50 @@ _ADDRESS: Final = re.compile(
 
 
 def address_key(url: str) -> str:
-    """The address without scheme, ``www.``, port and closing slash; empty where it names no single entry."""
-    found = _ADDRESS.match(url)
-    if found is None:
+    """Strip a URL's scheme, ``www.``, port and trailing slash. Return "" if it names no single entry."""
+    match = _ADDRESS.match(url)
+    if match is None:
         return ""
-    host, path, query = found.groups("")
+    host, path, query = match.groups("")
     path = path.rstrip("/")
-    # The front page of a site is no catalogue entry.
+    # A site's home page is not a catalogue entry.
     return f"{host.lower()}{path}{query}" if path or query else ""
 
 
 def keys_of(row: WorkRow) -> tuple[str, ...]:
-    """The keys under which the row can meet another, the surest first; each begins with its kind."""
+    """Return a row's match keys, most reliable first. Each is prefixed with its type."""
     return keys_each(WorkColumns.of((row,)))[0]
 
 
 def keys_each(works: WorkColumns) -> list[tuple[str, ...]]:
-    """`keys_of` for each of many works, a column at a time: the titles of all are folded at once."""
+    """Return `get_match_keys` for each work, normalizing all titles in one batch."""
     fields = works.fields
     columns = [fields["title"], fields["title_ja"], fields["title_en"]]
     others = _naming(fields["other_titles"])
     texts = list(dict.fromkeys(chain(*columns, *others.values())))
     keys = dict(zip(texts, title_keys(texts), strict=True))
     years = (day[:4] for day in fields["published"])
-    heads = [f"title:{kind}:{year}:" for kind, year in zip(fields["kind"], years, strict=True)]
+    prefixes = [f"title:{kind}:{year}:" for kind, year in zip(fields["kind"], years, strict=True)]
     numbers = fields["identifiers"]
-    found = [
-        [f"id:{some[0].key}" if some else "" for some in numbers],
+    key_columns = [
+        [f"id:{identifiers[0].key}" if identifiers else "" for identifiers in numbers],
         [f"at:{key}" if url and (key := address_key(url)) else "" for url in fields["url"]],
-        *(_titled(heads, [keys[text] for text in column]) for column in columns if any(column)),
+        *(_titled(prefixes, [keys[text] for text in column]) for column in columns if any(column)),
     ]
-    together = list(map(_distinct, zip(*found, strict=True)))
-    for place, some in enumerate(numbers):
-        if len(some) > 1:
-            together[place] = _distinct([f"id:{one.key}" for one in some] + list(together[place]))
-    for place, titles in others.items():
-        more = [heads[place] + keys[text] for text in titles if keys[text]]
-        together[place] = _distinct([*together[place], *more])
-    return together
+    keys_per_work = list(map(_distinct, zip(*key_columns, strict=True)))
+    for position, identifiers in enumerate(numbers):
+        if len(identifiers) > 1:
+            keys_per_work[position] = _distinct(
+                [f"id:{identifier.key}" for identifier in identifiers] + list(keys_per_work[position])
+            )
+    for position, titles in others.items():
+        more = [prefixes[position] + keys[text] for text in titles if keys[text]]
+        keys_per_work[position] = _distinct([*keys_per_work[position], *more])
+    return keys_per_work
 
 
-def _titled(heads: Sequence[str], keys: Sequence[str]) -> list[str]:
-    return [head + key if key else "" for head, key in zip(heads, keys, strict=True)]
+def _titled(prefixes: Sequence[str], keys: Sequence[str]) -> list[str]:
+    return [prefix + key if key else "" for prefix, key in zip(prefixes, keys, strict=True)]
 
 
 def _distinct(keys: Iterable[str]) -> tuple[str, ...]:
@@ -118,41 +119,43 @@ def _distinct(keys: Iterable[str]) -> tuple[str, ...]:
 
 
 def _naming(column: Sequence[tuple[OtherTitle, ...]]) -> dict[int, list[str]]:
-    """By place, the other titles under which a work may be listed elsewhere."""
+    """Return, by position, the alternative titles under which another member may list a work."""
     if not any(column):
         return {}
-    vague = {TitleType.short, TitleType.search}  # many works can be called so
+    vague = {TitleType.short, TitleType.search}  # Many works can share such a title.
     return {
-        place: [one.text for one in titles if one.type not in vague]
-        for place, titles in enumerate(column)
+        position: [title.text for title in titles if title.type not in vague]
+        for position, titles in enumerate(column)
         if titles
     }
 
 
 def _most(key: str) -> int:
-    """How many rows of one list may have a key that still says which work it is."""
+    """Return how many rows of one list may share *key* before it stops identifying a work."""
     return {"id": sys.maxsize, "at": 1, "title": OFTEN}[key.partition(":")[0]]
 
 
 def telling(keys: Iterable[tuple[str, ...]]) -> Iterator[tuple[str, ...]]:
-    """The keys of a list's works (`keys_each`) without those that stand at too many of them to name one."""
-    given = list(keys)
-    count = Counter(chain.from_iterable(given))
-    often = {key for key, number in count.items() if number > 1 and number > _most(key)}
-    if not often:
-        return iter(given)
-    return (tuple(key for key in some if key not in often) for some in given)
+    """Filter the output of `build_match_keys`, dropping keys that too many works of the list share."""
+    keys_per_work = list(keys)
+    count = Counter(chain.from_iterable(keys_per_work))
+    too_common = {key for key, number in count.items() if number > 1 and number > _most(key)}
+    if not too_common:
+        return iter(keys_per_work)
+    return (tuple(key for key in work_keys if key not in too_common) for work_keys in keys_per_work)
 
 
 def packed_keys(works: WorkColumns) -> tuple[bytes, bytes]:
-    """What the works of a list can be met by, as it is kept: the keys, and the number of the work of each.
+    """Pack a list's match keys for storage. Return the keys and, for each key, its work's number.
 
-    A key is the first 64 bits of its SHA-256, a number (from 1) has 32 bits; both signed, little-endian.
-    Should two keys have the same bits, their works are compared once too often, and no more.
+    A key is the first 64 bits of its SHA-256, and a number (one-based) has 32 bits. Both are signed and
+    little-endian. A hash collision only causes one unnecessary comparison.
     """
-    each = list(telling(keys_each(works)))
-    keys = b"".join([_packed(key) for some in each for key in some])
-    numbers = array("i", [number for number, some in enumerate(each, start=1) for _ in some])
+    keys_per_work = list(telling(keys_each(works)))
+    keys = b"".join([_packed(key) for work_keys in keys_per_work for key in work_keys])
+    numbers = array(
+        "i", [number for number, work_keys in enumerate(keys_per_work, start=1) for _ in work_keys]
+    )
     return keys, _little(numbers).tobytes()
 
 
@@ -161,10 +164,10 @@ def _packed(key: str) -> bytes:
 
 
 def unpacked_keys(packed: bytes, size: str = "q") -> array[int]:
-    """The keys of `packed_keys`; with *size* ``i`` the numbers."""
-    found = array(size)
-    found.frombytes(packed)
-    return _little(found)
+    """Unpack the keys from `pack_match_keys`, or the numbers if *size* is ``i``."""
+    values = array(size)
+    values.frombytes(packed)
+    return _little(values)
 
 
 def _little(numbers: array[int]) -> array[int]:
@@ -174,7 +177,7 @@ def _little(numbers: array[int]) -> array[int]:
 
 
 def certainly_different(one: WorkRow, other: WorkRow) -> bool:
-    """Whether two rows alike by title say themselves that they are two works."""
+    """Return True if identifiers, URLs or seasons show that two similarly titled rows are distinct."""
     if one.identifiers and other.identifiers:
         numbers = [{i.scheme: i.key for i in row.identifiers} for row in (one, other)]
         if numbers[0].keys() & numbers[1].keys():
@@ -186,13 +189,13 @@ def certainly_different(one: WorkRow, other: WorkRow) -> bool:
     return _other_seasons(one, other)
 
 
-def _other_seasons(one: WorkRow, other: WorkRow) -> bool:
-    """Whether titles of one language name different seasons or parts."""
-    titles = [(row.title, row.title_ja, row.title_en) for row in (one, other)]
+def _other_seasons(first: WorkRow, second: WorkRow) -> bool:
+    """Return True if titles in the same language name different seasons or parts."""
+    titles = [(row.title, row.title_ja, row.title_en) for row in (first, second)]
     if titles[0] == titles[1]:
         return False
-    named = [[_SEASON.findall(key) for key in title_keys(some)] for some in titles]
-    return any(a and b and a != b for a, b in zip(*named, strict=True))
+    seasons = [[_SEASON.findall(key) for key in title_keys(row_titles)] for row_titles in titles]
+    return any(a and b and a != b for a, b in zip(*seasons, strict=True))
 
 
 _SEASON: Final = re.compile("第[0-9]+[期部]")
@@ -202,23 +205,25 @@ def _host(address: str) -> str:
     return re.split(r"[/?]", address, maxsplit=1)[0]
 
 
-# --- matching -------------------------------------------------------------------------------------
+# --- Matching ---
 
 
 def shared_works(
     lists: Iterable[Listed], told: Mapping[str, Collection[int]] | None = None
 ) -> tuple[Shared, ...]:
-    """The works that stand in the lists of two or more members, by their first row.
+    """Return the works that two or more members list, ordered by their first row.
 
-    The time is that of building an index, plus the pairs that share a key. A row that agrees with
-    rows of two others joins all three. Where only some rows of the lists are given, *told* has by member id
-    the keys (as `unpacked_keys`) that name a work among all of its rows.
+    The cost is that of building an index plus comparing the pairs that share a key. Matching is transitive: a
+    row that matches rows of two other members joins all three.
+
+    If *lists* holds only some of the rows, *told* maps each member ID to the keys (as from
+    `unpack_match_keys`) that are distinctive in its complete list.
     """
     rows = list(lists)
-    each = keys_each(WorkColumns.of(one.row for one in rows))
+    keys_per_work = keys_each(WorkColumns.of(entry.row for entry in rows))
     index: dict[str, list[int]] = defaultdict(list)
-    for place, keys_there in enumerate(each):
-        for key in keys_there:
+    for place, work_keys in enumerate(keys_per_work):
+        for key in work_keys:
             if told is None or unpacked_keys(_packed(key))[0] in told[rows[place].member_id]:
                 index[key].append(place)
     parent = list(range(len(rows)))
@@ -229,35 +234,41 @@ def shared_works(
             shared_keys[first].append(key)
     groups: dict[int, list[int]] = defaultdict(list)
     keys: dict[int, list[str]] = defaultdict(list)
-    for place in {place for found in index.values() if len(found) > 1 for place in found}:
+    for place in {place for positions in index.values() if len(positions) > 1 for place in positions}:
         groups[_root(parent, place)].append(place)
     for place, found_keys in shared_keys.items():
         keys[_root(parent, place)] += found_keys
-    found = [groups[root] for root in sorted(keys)]  # the root of a group is its first row
-    names = _names([min(keys[root], key=_surest) for root in sorted(keys)], found, each)
+    shared_groups = [groups[root] for root in sorted(keys)]  # A group's root is its first row.
+    names = _names([min(keys[root], key=_surest) for root in sorted(keys)], shared_groups, keys_per_work)
     return tuple(
-        Shared(name, tuple(sorted((rows[p] for p in places), key=lambda one: (one.member_id, one.number))))
-        for name, places in zip(names, found, strict=True)
+        Shared(
+            name, tuple(sorted((rows[p] for p in places), key=lambda entry: (entry.member_id, entry.number)))
+        )
+        for name, places in zip(names, shared_groups, strict=True)
     )
 
 
-def _names(keys: list[str], groups: list[list[int]], each: list[tuple[str, ...]]) -> Iterator[str]:
-    """The key of each group; where several have the same, with all keys of its rows."""
+def _names(keys: list[str], groups: list[list[int]], keys_per_work: list[tuple[str, ...]]) -> Iterator[str]:
+    """Yield each group's key. If groups share a key, append all the keys of their rows."""
     count = Counter(keys)
     for key, places in zip(keys, groups, strict=True):
-        every = sorted({one for place in places for one in each[place]}) if count[key] > 1 else ()
-        yield "\n".join((key, *every))
+        all_keys = (
+            sorted({row_key for place in places for row_key in keys_per_work[place]})
+            if count[key] > 1
+            else ()
+        )
+        yield "\n".join((key, *all_keys))
 
 
 def _meeting(rows: list[Listed], key: str, places: list[int]) -> Iterator[tuple[int, int]]:
-    """Pairs of different members that are the same work by *key*: enough of them to join all that are."""
+    """Yield enough pairs of different members' rows that match on *key* to connect all that do."""
     count = Counter(rows[place].member_id for place in places)
     places = [place for place in places if count[rows[place].member_id] <= _most(key)]
     if len({rows[place].member_id for place in places}) < 2:
         return
     if not key.startswith("title:"):
-        # All of them are one work. Whoever is not of the first's member meets the first; the others of that
-        # member meet one of these.
+        # All of these are one work. Join other members' rows to the first row, and the first member's
+        # remaining rows to one of those.
         first = places[0]
         other = next(place for place in places if rows[place].member_id != rows[first].member_id)
         for place in places[1:]:
@@ -265,8 +276,10 @@ def _meeting(rows: list[Listed], key: str, places: list[int]) -> Iterator[tuple[
         return
     for at, first in enumerate(places):
         for second in places[at + 1 :]:
-            one, other_one = rows[first], rows[second]
-            if one.member_id != other_one.member_id and not certainly_different(one.row, other_one.row):
+            first_entry, second_entry = rows[first], rows[second]
+            if first_entry.member_id != second_entry.member_id and not certainly_different(
+                first_entry.row, second_entry.row
+            ):
                 yield first, second
 
 
@@ -283,25 +296,25 @@ def _join(parent: list[int], first: int, second: int) -> None:
 
 
 def _surest(key: str) -> tuple[int, bool, str]:
-    """Of titles those first that say which season it is: the others may be those of the whole series."""
+    """Sort keys by reliability. Prefer titles that name a season, as others may name the whole series."""
     return (("id", "at", "title").index(key.split(":", 1)[0]), not _SEASON.search(key), key)
 
 
 def repeated(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
-    """Rows of one list that seem to repeat an earlier one, as (earlier, later) positions from 0.
+    """Return the rows of a list that appear to duplicate an earlier one, as (earlier, later) indexes.
 
-    `WorkColumns` are taken as they are, without an object for each.
+    `WorkColumns` are processed without creating an object for every row.
     """
     works = WorkColumns.of(rows)
     keys = keys_each(works)
-    again = {key for key, number in Counter(chain.from_iterable(keys)).items() if number > 1}
-    seen: dict[str, int] = {}
-    found: list[tuple[int, int]] = []
-    for place in (at for at, some in enumerate(keys) if not again.isdisjoint(some)):
-        earlier = {seen.setdefault(key, place) for key in keys[place]} - {place}
+    repeated_keys = {key for key, number in Counter(chain.from_iterable(keys)).items() if number > 1}
+    first_index: dict[str, int] = {}
+    pairs: list[tuple[int, int]] = []
+    for place in (at for at, work_keys in enumerate(keys) if not repeated_keys.isdisjoint(work_keys)):
+        earlier = {first_index.setdefault(key, place) for key in keys[place]} - {place}
         if earlier:
             row = works[place]
             same = (at for at in sorted(earlier) if not certainly_different(works[at], row))
             if (first := next(same, None)) is not None:
-                found.append((first, place))
-    return tuple(found)
+                pairs.append((first, place))
+    return tuple(pairs)

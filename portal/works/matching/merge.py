@@ -1,4 +1,4 @@
-"""Two rows of a list that are one work, made one row. Pure."""
+"""Merge two duplicate rows of a list into one."""
 
 from __future__ import annotations
 
@@ -14,33 +14,34 @@ from portal.works.matching.titles import title_key
 
 _TAKEN_OVER: Final = ("title_ja", "title_en", "url", "code", "notice")
 _IN_IT: Final = ("role", "rights", "share", "since", "until")
-"""What the member has in a work: one statement, which is never made of two."""
+"""The fields that describe the member's interest in a work. They always come from a single row."""
 _NARROWNESS: Final = tuple(Listing)
 
 
 def united(first: WorkRow, second: WorkRow) -> WorkRow:
-    """The first row with what only the second says; titles of the second that are lost become other titles.
+    """Return the first row with its gaps filled from the second.
 
-    Identifiers, co-owners, territories and countries of origin are those of both. Of two consents the
-    narrower one counts: nothing is listed more widely than somebody once said.
+    Titles that would be lost become alternative titles. Identifiers, co-owners, territories and countries of
+    origin are combined. The narrower consent applies, so that nothing is listed more widely than either row
+    allowed.
     """
-    found: dict[str, Any] = {name: getattr(first, name) or getattr(second, name) for name in _TAKEN_OVER}
-    if title_key(first.title) == title_key(second.title):  # another title has another reading
-        found |= {name: getattr(first, name) or getattr(second, name) for name in ("reading", "romanised")}
+    changes: dict[str, Any] = {name: getattr(first, name) or getattr(second, name) for name in _TAKEN_OVER}
+    if title_key(first.title) == title_key(second.title):  # A reading applies only to its own title.
+        changes |= {name: getattr(first, name) or getattr(second, name) for name in ("reading", "romanised")}
     if first.kind is Kind.other:
-        found["kind"] = second.kind
+        changes["kind"] = second.kind
     if second.published.startswith(first.published):
-        found["published"] = second.published
+        changes["published"] = second.published
     if not any(getattr(first, name) for name in _IN_IT):
-        found |= {name: getattr(second, name) for name in _IN_IT}
-        if (second.share or 0) + sum(one.share or 0 for one in first.co_owners) > 1:
-            found["share"] = None
+        changes |= {name: getattr(second, name) for name in _IN_IT}
+        if (second.share or 0) + sum(co_owner.share or 0 for co_owner in first.co_owners) > 1:
+            changes["share"] = None
     if first.reserved is None:
-        found |= {"reserved": second.reserved, "reservation": second.reservation}
-    consents = [one.consent for one in (first, second) if one.consent]
+        changes |= {"reserved": second.reserved, "reservation": second.reservation}
+    consents = [source.consent for source in (first, second) if source.consent]
     row = replace(
         first,
-        **found,
+        **changes,
         identifiers=distinct((*first.identifiers, *second.identifiers)),
         territories=normal((*first.territories, *second.territories)),
         origin=normal((*first.origin, *second.origin)),
@@ -54,7 +55,7 @@ def united(first: WorkRow, second: WorkRow) -> WorkRow:
 
 
 def _other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]:
-    """Those of both, and the titles that the second row had and *row* has not."""
+    """Combine both rows' alternative titles, adding the second row's titles that *row* lacks."""
     lost = (
         OtherTitle(second.title),
         OtherTitle(second.title_ja, language="ja"),
@@ -63,27 +64,27 @@ def _other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]:
     )
     have = {row.title, row.title_ja, row.title_en, row.romanised, ""}
     titles = dict.fromkeys(row.other_titles)
-    have |= {one.text for one in titles}
-    for one in (*second.other_titles, *lost):
-        if one.text not in have:
-            have.add(one.text)
-            titles[one] = None
+    have |= {title.text for title in titles}
+    for title in (*second.other_titles, *lost):
+        if title.text not in have:
+            have.add(title.text)
+            titles[title] = None
     return tuple(titles)[:MAX_TITLES]
 
 
 def _co_owners(
     share: Fraction | None, first: Iterable[CoOwner], second: Iterable[CoOwner]
 ) -> tuple[CoOwner, ...]:
-    """Each name once, with what either row says of it; shares of the second row only where there is room."""
-    owners = {one.name: one for one in first}
-    left = 1 - (share or 0) - sum(one.share or 0 for one in owners.values())
-    for one in second:
-        known = owners.get(one.name, CoOwner(one.name))
-        more = one.share if known.share is None and one.share and one.share <= left else None
+    """Merge co-owners by name. Take a share from the second row only if the total stays within 100%."""
+    owners = {owner.name: owner for owner in first}
+    left = 1 - (share or 0) - sum(owner.share or 0 for owner in owners.values())
+    for owner in second:
+        existing = owners.get(owner.name, CoOwner(owner.name))
+        more = owner.share if existing.share is None and owner.share and owner.share <= left else None
         left -= more or 0
-        owners[one.name] = CoOwner(
-            one.name,
-            known.share if more is None else more,
-            one.agrees if known.agrees is None else known.agrees,
+        owners[owner.name] = CoOwner(
+            owner.name,
+            existing.share if more is None else more,
+            owner.agrees if existing.agrees is None else existing.agrees,
         )
     return tuple(owners.values())[:MAX_CO_OWNERS]

@@ -1,7 +1,9 @@
-"""What spellings of one title have in common: many titles at once. Pure.
+"""Normalize titles for matching, in batches.
 
-NFKC, no case, no punctuation or spaces, one kana, and one way to write which season or part it is. Words
-that make another work of it stay as they are: 劇場版, 続, 新, 章, クール, and a bare number.
+Normalization applies NFKC, folds case, removes punctuation and spaces, converts hiragana to katakana, and
+unifies season and part numbers.
+
+Words that indicate a different work are preserved: 劇場版, 続, 新, 章, クール and a bare number.
 """
 
 from __future__ import annotations
@@ -12,18 +14,18 @@ from collections.abc import Sequence
 from typing import Final
 
 _BETWEEN: Final = "\0"
-"""Parts titles while they are folded as one text: no text that may be stored has it."""
+"""Separates titles while they are normalized as one string. Stored text cannot contain it."""
 
 
 class _Letters(dict[int, str]):
-    """For `str.translate`: hiragana as katakana, a space for what is no letter or digit."""
+    """A `str.translate` table that maps hiragana to katakana, and non-alphanumerics to a space."""
 
     def __missing__(self, code: int) -> str:
         char = chr(code)
         if "ぁ" <= char <= "ゖ":
             char = chr(code + 0x60)
         elif char == "ー":
-            char = ""  # long vowel marks, dashes and wave dashes are typed one for the other
+            char = ""  # Users confuse long vowel marks, dashes and wave dashes.
         elif not char.isalnum():
             char = " "
         self[code] = char
@@ -73,38 +75,38 @@ _FORMS: Final = tuple(
         (r"(?<![a-z0-9])(ii|iii|iv|vi|vii|viii|ix) ?$", "期"),
     )
 )
-"""How people write which season (期) or part (部) a work is; tried one after the other."""
+"""Patterns for a season (期) or part (部) number, applied in order."""
 _ANY: Final = re.compile("[期部]|シズン|season|part|パト|s[0-9]{1,2}(?![0-9])|(?:ii|iv|vi|ix)$")
 
 
 def spaced(titles: Sequence[str]) -> list[str]:
-    """Each title as words of letters and digits, parted by spaces; seasons and parts as 第2期 and 第2部."""
-    return [_numbered(one) for one in _plain(titles).split(_BETWEEN)] if titles else []
+    """Normalize each title to space-separated words, with seasons and parts written as 第2期 and 第2部."""
+    return [_numbered(title) for title in _plain(titles).split(_BETWEEN)] if titles else []
 
 
 def title_keys(titles: Sequence[str]) -> list[str]:
-    """The key of each title. Titles of nothing but punctuation keep it; only an empty one has none."""
+    """Return each title's match key. A title of only punctuation keeps it, so that its key is not empty."""
     if not titles:
         return []
     plain = _plain(titles)
     keys = plain.replace(" ", "").split(_BETWEEN)
     words = plain.split(_BETWEEN)
-    for place, key in enumerate(keys):
+    for index, key in enumerate(keys):
         if not key:
-            keys[place] = _signs(titles[place])
+            keys[index] = _signs(titles[index])
         elif _ANY.search(key):
-            keys[place] = _numbered(words[place]).replace(" ", "")
+            keys[index] = _numbered(words[index]).replace(" ", "")
     return keys
 
 
 def _plain(titles: Sequence[str]) -> str:
     joined = unicodedata.normalize("NFKC", _BETWEEN.join(titles)).casefold()
-    # Twice, because folding the case can undo the normal form (İ).
+    # Normalize again, because case folding can undo NFKC (İ).
     return unicodedata.normalize("NFKC", joined).translate(_EACH)
 
 
 def title_key(title: str) -> str:
-    """The key of one title."""
+    """Return the match key of one title."""
     return title_keys((title,))[0]
 
 
@@ -117,12 +119,12 @@ def _numbered(title: str) -> str:
     if not _ANY.search(title):
         return title
     for pattern, unit in _FORMS:
-        title = pattern.sub(lambda found, unit=unit: _written(found, unit), title)  # type: ignore[misc]  # a default binds the loop's unit
+        title = pattern.sub(lambda match, unit=unit: _written(match, unit), title)  # type: ignore[misc]  # the default argument binds the loop variable
     return " ".join(title.split())
 
 
-def _written(found: re.Match[str], unit: str) -> str:
-    number = next(filter(None, found.groups()))
+def _written(match: re.Match[str], unit: str) -> str:
+    number = next(filter(None, match.groups()))
     digits = re.match("[0-9]+", number)
     value = int(digits[0]) if digits else _WORDS.get(number)
-    return found[0] if value is None else f" 第{value}{unit} "
+    return match[0] if value is None else f" 第{value}{unit} "
