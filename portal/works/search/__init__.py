@@ -1,1 +1,1 @@
-"""Bigram search."""
+"""Substring search of works, using a bigram index."""

@@ -1,8 +1,8 @@
-"""Which of many works have a text in them: by pairs of letters, before any text is looked at. Pure.
+"""A bigram index that finds the candidates for a substring search without reading any text.
 
-Titles are looked for by any part of them, and Japanese ones by two kanji: too short for the trigrams of
-databases. So for every pair of letters in the texts of a list there is a number whose bit n is set where
-work n has that pair. A text of several letters can only stand in works that have all its pairs.
+Users search for any part of a title, and for Japanese titles often by two kanji, which is too short for the
+databases' trigram indexes. Each bigram in a list's texts therefore has a bitmap in which bit n is set if work
+n contains it. A search term can occur only in works that have all its bigrams.
 """
 
 from __future__ import annotations
@@ -17,27 +17,30 @@ Key = TypeVar("Key")
 
 
 def of_text(text: str) -> set[str]:
-    """All pairs of letters inside the words of *text* (as `folding.stored` keeps it), and its kanji."""
-    found = {text[n : n + 2] for n in range(len(text) - 1)}
-    return {pair for pair in found if " " not in pair and "\n" not in pair} | {
+    """Return the bigrams within the words of *text* (normalized for storage), and its single kanji."""
+    bigrams = {text[n : n + 2] for n in range(len(text) - 1)}
+    return {pair for pair in bigrams if " " not in pair and "\n" not in pair} | {
         char for char in text if is_kanji(char)
     }
 
 
 def is_kanji(char: str) -> bool:
-    """Whether *char* is one letter, of a kind that says enough to be looked for alone."""
+    """Return True if *char* is a single kanji, which is specific enough to search for alone."""
     return len(char) == 1 and ("\u3400" <= char <= "\u9fff" or char > "\U0001ffff")
 
 
 def of_form(form: str) -> frozenset[str]:
-    """The pairs that a text with *form* in it has; of one kanji itself; of another single letter none."""
+    """Return the index terms that a text containing *form* must have.
+
+    These are its bigrams. A single kanji is its own term, and any other single character has none.
+    """
     if len(form) == 1:
         return frozenset({form}) if is_kanji(form) else frozenset()
     return frozenset(form[n : n + 2] for n in range(len(form) - 1))
 
 
 def index(texts: Iterable[tuple[int, str]]) -> Iterator[tuple[str, bytes]]:
-    """Each pair with the works that have it, packed; *texts* are (number of the work, kept text)."""
+    """Yield each index term with the packed bitmap of its works. *texts* are (number, search text)."""
     numbers: dict[str, list[int]] = {}
     for number, text in texts:
         for gram in of_text(text):
@@ -47,46 +50,50 @@ def index(texts: Iterable[tuple[int, str]]) -> Iterator[tuple[str, bytes]]:
 
 
 def pack(numbers: Iterable[int]) -> bytes:
-    """A set of whole numbers from 0 as bits, deflated. Most pairs are rare, so most bits are zeros."""
-    given = list(numbers)
-    bits = bytearray((max(given, default=0) >> 3) + 1)
-    for number in given:
+    """Pack non-negative integers into a deflated bitmap. Most bigrams are rare, so most bits are zero."""
+    values = list(numbers)
+    bits = bytearray((max(values, default=0) >> 3) + 1)
+    for number in values:
         bits[number >> 3] |= 1 << (number & 7)
-    small = zlib.compressobj(1, zlib.DEFLATED, -9, 1)  # a small window: there are many, and they are short
-    return small.compress(bytes(bits)) + small.flush()
+    # Use a small window: the bitmaps are numerous and short.
+    compressor = zlib.compressobj(1, zlib.DEFLATED, -9, 1)
+    return compressor.compress(bytes(bits)) + compressor.flush()
 
 
 def unpack(packed: bytes) -> int:
-    """The bits as one number."""
+    """Unpack a bitmap into an integer."""
     return int.from_bytes(zlib.decompress(packed, -9), "little")
 
 
 def candidates(words: Words, bits: Mapping[str, int]) -> int:
-    """The works that have, for every word, all pairs of one of its forms. *bits* by pair; missing: none."""
-    every = -1
+    """Return the bitmap of works that have, for every word, all bigrams of one of its forms.
+
+    *bits* maps each bigram to its bitmap. A missing bigram matches no works.
+    """
+    all_words = -1
     for forms in words:
-        either = 0
+        any_form = 0
         for form in forms:
-            both = -1
+            all_grams = -1
             for gram in of_form(form):
-                both &= bits.get(gram, 0)
-            either |= both
-        every &= either
-    return max(every, 0)
+                all_grams &= bits.get(gram, 0)
+            any_form |= all_grams
+        all_words &= any_form
+    return max(all_words, 0)
 
 
 def exact(words: Words) -> bool:
-    """Whether having the pairs is having the words, so that no text need be looked at."""
+    """Return True if the index alone answers the query, so that the texts need no check."""
     return all(len(form) == 2 or is_kanji(form) for forms in words for form in forms)
 
 
 def members_of(bits: int) -> Iterator[int]:
-    """The numbers whose bits are set, ascending."""
-    for place, byte in enumerate(bits.to_bytes((bits.bit_length() + 7) // 8, "little")):
+    """Yield the positions of the set bits in ascending order."""
+    for offset, byte in enumerate(bits.to_bytes((bits.bit_length() + 7) // 8, "little")):
         if byte:
-            yield from (8 * place + n for n in range(8) if byte >> n & 1)
+            yield from (8 * offset + n for n in range(8) if byte >> n & 1)
 
 
 def really(texts: Iterable[tuple[Key, str]], words: Words) -> list[tuple[Key, str]]:
-    """Of candidates, those whose text does have the words."""
-    return [one for one in texts if contains(one[1], words)]
+    """Return the candidates whose text contains the words."""
+    return [candidate for candidate in texts if contains(candidate[1], words)]

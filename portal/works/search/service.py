@@ -1,8 +1,9 @@
-"""Works by any part of a title, reading, code or identifier: for a member its own, for staff what stands.
+"""Search works by any part of a title, reading, code or identifier.
 
-Submissions can hold a million works. What they are found by is written with them: the text of each
-work, and for the latest submission of each member an index of pairs of letters (`portal.works.search.bigram_index`;
-docs/decisions says why not the databases' own).
+Members search their own lists, and staff the latest submissions, which can hold a million works. Submitting
+stores each work's search text and builds a bigram index of the member's latest submission
+(`portal.works.search.bigram_index`). docs/decisions/0007-search-by-pairs-of-letters.md explains why the
+databases' own indexes are not used.
 """
 
 from __future__ import annotations
@@ -25,15 +26,15 @@ from portal.works.repository import row_of
 from portal.works.search import bigram_index
 
 MOST: Final = 1_000
-"""So many of the works found are looked at and put in order; the others are only counted."""
+"""Maximum number of matches that are inspected and ranked. The rest are at most counted."""
 
 Place = tuple[str, int]
-"""A list or submission, and a number in it."""
+"""A list or submission ID, and a row number."""
 
 
 @dataclass(frozen=True)
 class FoundWork:
-    """A work, and whose list of which campaign it stands in. ``number`` is its place there."""
+    """A matching work, with the campaign, member and row ``number`` of its list entry."""
 
     campaign_id: str
     member_id: str
@@ -43,7 +44,7 @@ class FoundWork:
 
 @dataclass(frozen=True)
 class FoundWorks:
-    """Some of the works found, the nearest first; ``found`` is how many there are, or (``more``) at least."""
+    """A page of matches, best first. ``found`` is the total, or a lower bound if ``more`` is set."""
 
     works: tuple[FoundWork, ...]
     found: int
@@ -51,42 +52,44 @@ class FoundWorks:
 
 
 INDEX: Final = "works.index"
-"""The kind of job that has the works of a long submission found: it takes seconds; nobody waits for it."""
+"""Job kind that indexes a long submission. Indexing takes seconds, so it runs in the background."""
 
 
 def index_submission(session: Session, _act: Actor, *, submission_id: str) -> None:
-    """Have the works of a new submission found; what its member submitted before is no longer found."""
-    of_the_same = sa.select(Submission.id).join(
-        one := aliased(Submission),
-        sa.and_(Submission.campaign_id == one.campaign_id, Submission.member_id == one.member_id),
+    """Index a new submission for search, replacing the index of the member's earlier ones."""
+    same_member = sa.select(Submission.id).join(
+        target := aliased(Submission),
+        sa.and_(Submission.campaign_id == target.campaign_id, Submission.member_id == target.member_id),
     )
-    same = session.scalars(of_the_same.where(one.id == submission_id).order_by(Submission.number)).all()
-    if not same or same[-1] != submission_id:
-        return  # there is a later one
+    submission_ids = session.scalars(
+        same_member.where(target.id == submission_id).order_by(Submission.number)
+    ).all()
+    if not submission_ids or submission_ids[-1] != submission_id:
+        return  # A later submission supersedes this one.
     texts = sa.select(SubmittedText.number, SubmittedText.text)
-    mine = session.execute(texts.where(SubmittedText.submission_id == submission_id))
-    found = list(bigram_index.index(mine.tuples()))
-    session.execute(sa.delete(Gram).where(Gram.submission_id.in_(same)))
+    text_rows = session.execute(texts.where(SubmittedText.submission_id == submission_id))
+    entries = list(bigram_index.index(text_rows.tuples()))
+    session.execute(sa.delete(Gram).where(Gram.submission_id.in_(submission_ids)))
     db.bulk_copy(
         session,
         Gram.__table__,
         {
-            "gram": [gram for gram, _ in found],
-            "submission_id": [submission_id] * len(found),
-            "numbers": [numbers for _, numbers in found],
+            "gram": [gram for gram, _ in entries],
+            "submission_id": [submission_id] * len(entries),
+            "numbers": [numbers for _, numbers in entries],
         },
     )
 
 
 def indexer(act: Actor, payload: Mapping[str, Any]) -> None:
-    """The job's handler."""
+    """Handle an `INDEX_SUBMISSION_JOB` job."""
     db.run(index_submission, act, submission_id=payload["submission_id"])
 
 
 def find_works(session: Session, act: Actor, *, words: Words, first: int, number: int) -> FoundWorks:
-    """*number* works from place *first* (0 …) of those that have *words*.
+    """Return up to *number* works that match *words*, starting at offset *first*.
 
-    For a member its own lists as they stand now, draft or not; for staff the latest submissions.
+    A member searches its own current lists, submitted or not. Staff search the latest submissions.
     """
     require_permission(act, Permission.works_read)
     if act.is_staff:
@@ -98,49 +101,51 @@ def _own(session: Session, member_id: str, words: Words, first: int, number: int
     where = (Work.list_id == WorksList.id, WorksList.member_id == member_id, db.holds(Work.search, words))
     query = sa.select(Work.list_id, Work.number, Work.search).where(*where).limit(MOST)
     texts = [((list_id, n), text) for list_id, n, text in session.execute(query)]
-    found = len(texts)
-    if found == MOST:
-        found = session.scalar(sa.select(sa.func.count()).select_from(Work).where(*where)) or 0
+    total = len(texts)
+    if total == MOST:
+        total = session.scalar(sa.select(sa.func.count()).select_from(Work).where(*where)) or 0
     places = _nearest(texts, words, first, number)
-    wanted = _places(places)
+    page_keys = _places(places)
     rows = session.execute(
         sa.select(WorksList.campaign_id, Work)
-        .join(wanted, sa.and_(Work.list_id == wanted.c.owner, Work.number == wanted.c.number))
+        .join(page_keys, sa.and_(Work.list_id == page_keys.c.owner, Work.number == page_keys.c.number))
         .join(WorksList, WorksList.id == Work.list_id)
     )
     works = {
         (work.list_id, work.number): FoundWork(campaign_id, member_id, work.number, row_of(work))
         for campaign_id, work in (rows if places else ())
     }
-    return FoundWorks(tuple(works[place] for place in places if place in works), found, more=False)
+    return FoundWorks(tuple(works[place] for place in places if place in works), total, more=False)
 
 
 def _submitted(session: Session, words: Words, first: int, number: int) -> FoundWorks:
     candidates = _candidates(session, words)
     total, exact = sum(bits.bit_count() for bits in candidates.values()), bigram_index.exact(words)
     if total > MOST and not exact:
-        # Common pairs, as in codes of many zeros: now reading the texts in a row is quicker than one by one.
+        # The bigrams are common, as in codes with many zeros, so a sequential scan is faster than lookups.
         query = sa.select(SubmittedText.submission_id, SubmittedText.number, SubmittedText.text).where(
             SubmittedText.submission_id.in_(candidates), db.holds(SubmittedText.text, words)
         )
         texts = [((owner, n), text) for owner, n, text in session.execute(query.limit(MOST))]
         total = len(texts)
     else:
-        looked_at = [
+        inspected = [
             (submission_id, n)
             for submission_id in sorted(candidates, reverse=True)
             for n in islice(bigram_index.members_of(candidates[submission_id]), MOST)
         ][:MOST]
-        texts = bigram_index.really(_texts(session, looked_at), words)
+        texts = bigram_index.really(_texts(session, inspected), words)
         total = total if exact else len(texts)
     places = _nearest(texts, words, first, number)
-    wanted = _places(places)
+    page_keys = _places(places)
     rows = session.execute(
         sa.select(Submission.campaign_id, Submission.member_id, SubmittedWork)
         .join(Submission, Submission.id == SubmittedWork.submission_id)
         .join(
-            wanted,
-            sa.and_(SubmittedWork.submission_id == wanted.c.owner, SubmittedWork.number == wanted.c.number),
+            page_keys,
+            sa.and_(
+                SubmittedWork.submission_id == page_keys.c.owner, SubmittedWork.number == page_keys.c.number
+            ),
         )
     )
     works = {
@@ -155,33 +160,37 @@ def _submitted(session: Session, words: Words, first: int, number: int) -> Found
 
 
 def _candidates(session: Session, words: Words) -> dict[str, int]:
-    """By submission, the works that have all the pairs of letters."""
+    """Return, by submission, the bitmap of works that have all the query's bigrams."""
     pairs = {gram for forms in words for form in forms for gram in bigram_index.of_form(form)}
     query = sa.select(Gram.submission_id, Gram.gram, Gram.numbers).where(Gram.gram.in_(pairs))
     bits: dict[str, dict[str, int]] = {}
     for submission_id, gram, packed in session.execute(query):
         bits.setdefault(submission_id, {})[gram] = bigram_index.unpack(packed)
-    found = {submission_id: bigram_index.candidates(words, of) for submission_id, of in bits.items()}
-    return {submission_id: one for submission_id, one in found.items() if one}
+    bitmaps = {
+        submission_id: bigram_index.candidates(words, by_gram) for submission_id, by_gram in bits.items()
+    }
+    return {submission_id: bitmap for submission_id, bitmap in bitmaps.items() if bitmap}
 
 
 def _texts(session: Session, places: Sequence[Place]) -> Iterable[tuple[Place, str]]:
-    for start in range(0, len(places), 1_000):  # parameters: SQLite allows 32,766
-        wanted = _places(places[start : start + 1_000])
+    for start in range(0, len(places), 1_000):  # SQLite allows 32,766 bound parameters.
+        batch_keys = _places(places[start : start + 1_000])
         query = sa.select(SubmittedText.submission_id, SubmittedText.number, SubmittedText.text).join(
-            wanted,
-            sa.and_(SubmittedText.submission_id == wanted.c.owner, SubmittedText.number == wanted.c.number),
+            batch_keys,
+            sa.and_(
+                SubmittedText.submission_id == batch_keys.c.owner, SubmittedText.number == batch_keys.c.number
+            ),
         )
         for submission_id, number, text in session.execute(query):
             yield (submission_id, number), text
 
 
 def _nearest(texts: Iterable[tuple[Place, str]], words: Words, first: int, number: int) -> list[Place]:
-    in_order = sorted(texts, key=lambda one: (rank(one[1], words), len(one[1]), one[1], one[0]))
+    in_order = sorted(texts, key=lambda match: (rank(match[1], words), len(match[1]), match[1], match[0]))
     return [place for place, _ in in_order[first : first + number]]
 
 
 def _places(places: Sequence[Place]) -> Any:
-    """Places as a table to join with, which both databases read by key."""
+    """Return the row keys as a VALUES table, which both databases join by primary key."""
     columns = sa.values(sa.column("owner", sa.String), sa.column("number", sa.Integer), name="wanted")
     return columns.data(list(places) or [("", 0)]).cte("wanted")
