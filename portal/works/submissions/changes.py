@@ -1,6 +1,7 @@
-"""What has changed since a list was last submitted: for its member before the next time, for staff after it.
+"""Diff a draft or a submission against the previous submission.
 
-Two short lists are compared at once. For long ones that takes seconds, so the worker writes a file.
+Members use this before they resubmit, and staff afterwards. Short lists are compared during the request. Long
+ones take seconds, so a background task writes their changes to a file.
 """
 
 from __future__ import annotations
@@ -32,33 +33,33 @@ CHANGES: Final = "works.changes"
 
 @dataclass(frozen=True)
 class Changes:
-    """What is else than in submission ``since``; ``listed`` is None where that takes too long for a page."""
+    """The changes since submission ``since``. ``listed`` is None if the lists need a background task."""
 
     since: int
     listed: tuple[Difference, ...] | None
 
     @property
     def added(self) -> int:
-        """How many works are new."""
-        return sum(one.before is None for one in self.listed or ())
+        """The number of added works."""
+        return sum(change.before is None for change in self.listed or ())
 
     @property
     def gone(self) -> int:
-        """How many works are not there any more."""
-        return sum(one.after is None for one in self.listed or ())
+        """The number of removed works."""
+        return sum(change.after is None for change in self.listed or ())
 
     @property
     def changed(self) -> int:
-        """How many works say something else."""
+        """The number of changed works."""
         return len(self.listed or ()) - self.added - self.gone
 
 
 def changes(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None = None
 ) -> Changes | None:
-    """What is else in a submission (None: in the member's own draft) than in the one before, if one was."""
-    here = {"campaign_id": campaign_id, "member_id": member_id}
-    earlier, count = _earlier(session, act, **here, submission_id=submission_id)
+    """Compare a submission (or the member's own draft) with the previous one. Return None if none."""
+    scope = {"campaign_id": campaign_id, "member_id": member_id}
+    earlier, count = _earlier(session, act, **scope, submission_id=submission_id)
     if earlier is None:
         return None
     if max(earlier.count, count) > SMALL_ROWS:
@@ -69,21 +70,21 @@ def changes(
 def _earlier(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
 ) -> tuple[Submission | None, int]:
-    """The submission to compare with, and how many works are compared with it."""
-    here = {"campaign_id": campaign_id, "member_id": member_id}
-    query = sa.select(Submission).filter_by(**here).order_by(Submission.number.desc()).limit(1)
+    """Return the previous submission, and the size of the list to compare with it."""
+    scope = {"campaign_id": campaign_id, "member_id": member_id}
+    query = sa.select(Submission).filter_by(**scope).order_by(Submission.number.desc()).limit(1)
     if submission_id is None:
         lists.require_own(session, act, Permission.works_read, campaign_id, member_id)
         row = lists.find_list(session, campaign_id, member_id)
         return session.scalars(query).first(), lists.count_rows(session, row.id) if row else 0
-    now = submissions.readable(session, act, **here, submission_id=submission_id)
-    return session.scalars(query.where(Submission.number < now.number)).first(), now.count
+    current = submissions.readable(session, act, **scope, submission_id=submission_id)
+    return session.scalars(query.where(Submission.number < current.number)).first(), current.count
 
 
 def _both(
     session: Session, earlier: Submission, submission_id: str | None
 ) -> tuple[WorkColumns, WorkColumns]:
-    """The two lists, consents spelled out."""
+    """Load both lists, with explicit consents."""
     before = submissions.submission_rows(session, earlier.id)
     if submission_id is not None:
         return before, submissions.submission_rows(session, submission_id)
@@ -93,39 +94,45 @@ def _both(
     return before, with_consent(lists.draft(session, row.id)[1], row.consent)
 
 
-# --- as a file ------------------------------------------------------------------------------------
+# --- CSV export ---
 
 _WORDS: Final = {"added": msg("New"), "changed": msg("Changed"), "gone": msg("Taken out")}
 
 
 def written(listed: Sequence[Difference], language: str) -> bytes:
-    """The changes as CSV: a line for each changed field, and for each work that came or went."""
-    heads = (msg("What happened"), msg("Title of the work"), msg("Column"), msg("Before"), msg("Now"))
-    return csv_file([[one.render(language) for one in heads], *_lines(listed, language)])
+    """Write the changes as CSV, with a line for each changed field and each added or removed work."""
+    headers = (msg("What happened"), msg("Title of the work"), msg("Column"), msg("Before"), msg("Now"))
+    return csv_file([[header.render(language) for header in headers], *_lines(listed, language)])
 
 
 def _lines(listed: Sequence[Difference], language: str) -> Iterator[Sequence[str]]:
-    for one in listed:
-        if one.before is None or one.after is None:
-            row, word = (one.after, "added") if one.before is None else (one.before, "gone")
+    for change in listed:
+        if change.before is None or change.after is None:
+            row, word = (change.after, "added") if change.before is None else (change.before, "gone")
             yield _WORDS[word].render(language), row.title if row else "", "", "", ""
             continue
-        before, after = cells_of(one.before), cells_of(one.after)
-        for name in one.fields:
+        before, after = cells_of(change.before), cells_of(change.after)
+        for name in change.fields:
             heading, column = HEADINGS[Column(name)][1 if language == "ja" else 0], Column(name)
-            yield _WORDS["changed"].render(language), one.after.title, heading, before[column], after[column]
+            yield (
+                _WORDS["changed"].render(language),
+                change.after.title,
+                heading,
+                before[column],
+                after[column],
+            )
 
 
 def ask(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None = None
 ) -> str:
-    """Have the worker compare two long lists; the errand's id."""
-    here: dict[str, Any] = {
+    """Enqueue a comparison of two long lists, and return the task ID."""
+    scope: dict[str, Any] = {
         "campaign_id": campaign_id,
         "member_id": member_id,
         "submission_id": submission_id,
     }
-    earlier, _count = _earlier(session, act, **here)
+    earlier, _count = _earlier(session, act, **scope)
     if earlier is None:
         raise NotFound
     version = lists.works_list(session, act, campaign_id=campaign_id, member_id=member_id).version
@@ -137,13 +144,13 @@ def ask(
         key=f"{CHANGES}:{submission_id or f'{campaign_id}:{member_id}:{version}'}:{act.language}",
         title=msg("What changed since submission %(number)s", number=earlier.number),
         steps=(Step(msg("Fetch the works"), 1), Step(msg("Compare them"), 3, Unit.rows)),
-        payload=here,
+        payload=scope,
         onward=NextLink(onward, msg("Back to the works")),
     )
 
 
 def writer(files: Files) -> Work:
-    """Writes the file of changes as whoever asked may have it at that time."""
+    """Return the task handler that writes the changes. It checks the user's access again when it runs."""
 
     def write(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
@@ -152,9 +159,9 @@ def writer(files: Files) -> Work:
         listed = differences(before, after)
         progress(len(after), len(after))
         data = written(listed, act.language)
-        said = _how_many(len(listed))
+        message = _how_many(len(listed))
         return TaskResult(
-            lambda _session, _act: said, File(files.put(data), "changes.csv", "text/csv", len(data))
+            lambda _session, _act: message, File(files.put(data), "changes.csv", "text/csv", len(data))
         )
 
     return write
@@ -163,8 +170,8 @@ def writer(files: Files) -> Work:
 def _compared(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
 ) -> tuple[WorkColumns, WorkColumns]:
-    here = {"campaign_id": campaign_id, "member_id": member_id}
-    earlier, _count = _earlier(session, act, **here, submission_id=submission_id)
+    scope = {"campaign_id": campaign_id, "member_id": member_id}
+    earlier, _count = _earlier(session, act, **scope, submission_id=submission_id)
     if earlier is None:
         raise NotFound
     return _both(session, earlier, submission_id)

@@ -1,4 +1,4 @@
-"""Works of a submission by what people call them. A use case."""
+"""Look up the works of a submission by title or number."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from portal.works.submissions.service import history
 
 _TITLES: Final = ("title", "title_ja", "title_en", "romanised")
 _AT_ONCE: Final = 500
-"""Names in one query, four times each; SQLite allows 32,766 parameters."""
+"""Names per query. Each is bound four times, and SQLite allows 32,766 parameters."""
 
 
 def called(
@@ -30,28 +30,28 @@ def called(
     submission_id: str,
     names: Collection[str],
 ) -> Mapping[str, tuple[NumberedRow, ...]]:
-    """For each of *names* the works that have this title, or else the one with this number.
+    """Map each of *names* to the works with that title or, failing that, the work with that number.
 
-    For the submission's member and for staff; `NotFound` for everybody else.
+    Raise `NotFound` unless the actor belongs to the submission's member or is staff.
     """
     if submission_id not in {
-        one.id for one in history(session, act, campaign_id=campaign_id, member_id=member_id)
+        submission.id for submission in history(session, act, campaign_id=campaign_id, member_id=member_id)
     }:
         raise NotFound
-    found: dict[str, list[NumberedRow]] = {name: [] for name in names}
-    asked = list(found)
-    for start in range(0, len(asked), _AT_ONCE):
-        some = asked[start : start + _AT_ONCE]
+    matches: dict[str, list[NumberedRow]] = {name: [] for name in names}
+    unique_names = list(matches)
+    for start in range(0, len(unique_names), _AT_ONCE):
+        batch = unique_names[start : start + _AT_ONCE]
         query = sa.select(SubmittedWork).where(
             SubmittedWork.submission_id == submission_id,
-            sa.or_(*(getattr(SubmittedWork, title).in_(some) for title in _TITLES)),
+            sa.or_(*(getattr(SubmittedWork, title).in_(batch) for title in _TITLES)),
         )
-        for one in session.scalars(query.order_by(SubmittedWork.number)):
-            for name in {getattr(one, title) for title in _TITLES}.intersection(some):
-                found[name].append(NumberedRow(one.number, row_of(one)))
-    for name, works in found.items():
+        for work in session.scalars(query.order_by(SubmittedWork.number)):
+            for name in {getattr(work, title) for title in _TITLES}.intersection(batch):
+                matches[name].append(NumberedRow(work.number, row_of(work)))
+    for name, works in matches.items():
         if not works and re.fullmatch("[0-9]{1,7}", name):
             numbered = session.get(SubmittedWork, (submission_id, int(name)))
             if numbered is not None:
                 works.append(NumberedRow(numbered.number, row_of(numbered)))
-    return {name: tuple(works) for name, works in found.items()}
+    return {name: tuple(works) for name, works in matches.items()}

@@ -1,4 +1,4 @@
-"""What staff say to a submission: accept it, remark on its works, return it. Use cases."""
+"""Staff review of submissions: accept them, remark on their works, or return them."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ from portal.works.repository import row_of
 from portal.works.submissions.service import readable
 
 MAX_REMARK: Final = 1_000
-"""Characters."""
+"""Maximum length of a remark, in characters."""
 
 
 def accept(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> SubmissionView:
-    """Staff accept a submission; *submission_id* is the one on the screen."""
+    """Accept a submission. *submission_id* is the one that the reviewer saw."""
     require_permission(act, Permission.works_accept)
     row, submission = _under_review(session, campaign_id, member_id, submission_id)
     row.state = transition(LIST_MOVES, row.state, ListState.accepted, msg("The works list"))
@@ -43,15 +43,21 @@ def accept(
 
 
 def accept_several(session: Session, act: Actor, *, campaign_id: str, submission_ids: Iterable[str]) -> int:
-    """Staff accept all of these submissions, or none where one cannot be accepted any more; how many."""
+    """Accept all these submissions, or none if any can no longer be accepted. Return their number."""
     require_permission(act, Permission.works_accept)
-    found = [session.get(Submission, one) for one in set(submission_ids)]
-    chosen = [one for one in found if one is not None and one.campaign_id == campaign_id]
-    if len(chosen) < len(found):
+    submissions = [session.get(Submission, submission_id) for submission_id in set(submission_ids)]
+    chosen = [
+        submission
+        for submission in submissions
+        if submission is not None and submission.campaign_id == campaign_id
+    ]
+    if len(chosen) < len(submissions):
         raise NotFound
-    # Locked in the same order by everybody, so that no two wait for each other.
-    for one in sorted(chosen, key=lambda one: one.member_id):
-        accept(session, act, campaign_id=campaign_id, member_id=one.member_id, submission_id=one.id)
+    # Lock in a consistent order to avoid deadlocks.
+    for submission in sorted(chosen, key=lambda submission: submission.member_id):
+        accept(
+            session, act, campaign_id=campaign_id, member_id=submission.member_id, submission_id=submission.id
+        )
     return len(chosen)
 
 
@@ -65,9 +71,9 @@ def remark(
     number: int,
     text: str,
 ) -> None:
-    """Say *text* to one work of a submission; an empty one takes the remark away.
+    """Set the remark on one submitted work. Empty *text* deletes it.
 
-    It is staff's own until the submission is returned, and cannot be changed after.
+    Only staff can see the remark until the submission is returned. After that it cannot be changed.
     """
     require_permission(act, Permission.works_return)
     row, submission = _under_review(session, campaign_id, member_id, submission_id)
@@ -85,8 +91,8 @@ def remark(
         session.delete(old)
         session.flush()
     if text:
-        here = {"submission_id": submission_id, "number": number}
-        session.add(WorkRemark(**here, text=text, written_at=act.at, written_by=act.person_id))
+        key = {"submission_id": submission_id, "number": number}
+        session.add(WorkRemark(**key, text=text, written_at=act.at, written_by=act.person_id))
     log.append(
         session,
         act,
@@ -99,9 +105,9 @@ def remark(
 def return_(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str, reason: str
 ) -> SubmissionView:
-    """Staff return a submission, with a reason or with remarks at its works.
+    """Return a submission to its member. This requires a reason or remarks on its works.
 
-    The member can change the list again and gets a message.
+    The member is notified and can edit the list again.
     """
     require_permission(act, Permission.works_return)
     row, submission = _under_review(session, campaign_id, member_id, submission_id)
@@ -134,7 +140,7 @@ def return_(
 
 
 def _tell(session: Session, act: Actor, row: WorksList, submission_id: str, sent: int) -> None:
-    """A message to everybody of the member who can mend the list."""
+    """Email each of the member's users who can edit the list."""
     for seat in members.live_seats(session, row.member_id):
         if not act_may_mend(seat.roles):
             continue
@@ -156,7 +162,7 @@ def _tell(session: Session, act: Actor, row: WorksList, submission_id: str, sent
 
 
 def act_may_mend(roles: Iterable[Any]) -> bool:
-    """Whether somebody with these roles can do something about a returned list."""
+    """Return True if these roles allow editing a returned list."""
     return bool(POLICY[Permission.works_edit].roles & frozenset(roles))
 
 
@@ -175,13 +181,13 @@ def _under_review(
     return row, submission
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def submitted_work(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str, number: int
 ) -> NumberedRow:
-    """One work of a submission, for its member and for staff; `NotFound` for everybody else."""
+    """Return a submitted work. Raise `NotFound` unless the actor belongs to the member or is staff."""
     readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
     work = session.get(SubmittedWork, (submission_id, number))
     if work is None:
@@ -192,9 +198,9 @@ def submitted_work(
 def remarks_at(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> tuple[Mapping[int, Remark], Sequence[Remark]]:
-    """The remarks at works of a submission, by number; and those of the one before, with how it answers them.
+    """Return a submission's remarks by work number, and the previous one's remarks compared with it.
 
-    What is not sent yet, only staff get.
+    Only staff get unsent remarks.
     """
     submission = readable(
         session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
@@ -203,7 +209,7 @@ def remarks_at(
 
 
 def own_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Sequence[Remark]:
-    """What staff said to works of a returned list, until it is submitted again."""
+    """Return the remarks on the member's returned list, until it is submitted again."""
     require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)

@@ -1,4 +1,4 @@
-"""Submitting a list, and what was submitted. Use cases. What staff say to it is in `reviewing`."""
+"""Submit a works list, and query submissions. Staff review is in `review`."""
 
 from __future__ import annotations
 
@@ -50,50 +50,50 @@ from portal.works.submissions.overlaps import keep_keys
 
 FORMAT: Final = "rensho/works/1"
 TELL: Final = "works.tell_of_claims"
-"""The job that looks for titles which others list too (`portal.works.claims.emails`)."""
+"""Job kind that notifies members of works that others also list (`portal.works.claims.emails`)."""
 PAGE: Final = 50
 
 
 def rows_digest(rows: Iterable[WorkRow]) -> str:
-    """The digest of a submission: over RFC 8785 JSON ``{"format": "rensho/works/1", "rows": […]}``."""
+    """Return the digest of the RFC 8785 JSON ``{"format": "rensho/works/1", "rows": […]}``."""
     return _digest(columns_of(WorkColumns.of(rows)))
 
 
 def _digest(columns: Mapping[str, Sequence[Any]]) -> str:
-    """The digest over works as their columns stand, one after the other: a long list is never one text."""
+    """Compute the digest incrementally from stored columns, without building one large string."""
     digest = sha256(f'{{"format":"{FORMAT}","rows":['.encode())
-    parted = ""
+    separator = ""
     for row in json_rows(columns):
-        digest.update((parted + row).encode())
-        parted = ","
+        digest.update((separator + row).encode())
+        separator = ","
     digest.update(b"]}")
     return f"sha256:{digest.hexdigest()}"
 
 
 def key_hash(key: str) -> str:
-    """A key of `portal.works.matching.keys` as decisions name it."""
+    """Hash a match key (`portal.works.matching.keys`) into the form that claim decisions store."""
     return sha256(key.encode()).hexdigest()
 
 
 def what_would_be_submitted(
     session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> tuple[Mapping[Listing, str], int]:
-    """The digest that submitting now would give, by the consent chosen for the rest; and the count."""
+    """Return the digest that submitting would produce for each default consent, and the row count."""
     require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
     row = _list(session, campaign_id, member_id)
     columns = _columns(session, row) if row is not None else columns_of(WorkColumns.of(()))
-    return {one: _digest(_consenting(columns, one)) for one in Listing}, len(columns["title"])
+    return {consent: _digest(_consenting(columns, consent)) for consent in Listing}, len(columns["title"])
 
 
 def _columns(session: Session, row: WorksList) -> dict[str, Sequence[Any]]:
-    """The draft as it stands in the database, by column."""
-    found = session.execute(sa.select(*raw(Work)).where(Work.list_id == row.id).order_by(Work.number)).all()
-    return dict(zip(COLUMNS, zip(*found, strict=True) if found else [()] * len(COLUMNS), strict=True))
+    """Load the draft's raw stored values, by column."""
+    rows = session.execute(sa.select(*raw(Work)).where(Work.list_id == row.id).order_by(Work.number)).all()
+    return dict(zip(COLUMNS, zip(*rows, strict=True) if rows else [()] * len(COLUMNS), strict=True))
 
 
 def _consenting(columns: Mapping[str, Sequence[Any]], consent: Listing) -> dict[str, Sequence[Any]]:
-    return {**columns, "consent": [one or consent.value for one in columns["consent"]]}
+    return {**columns, "consent": [row_consent or consent.value for row_consent in columns["consent"]]}
 
 
 def submit(
@@ -105,9 +105,10 @@ def submit(
     consent: Listing | str,
     shown: int | None = None,
 ) -> SubmissionView:
-    """Submit the list as it stands; *consent* says where works may be listed whose row does not.
+    """Submit the list. *consent* is the default for works that specify none.
 
-    *shown* is the list's version on the screen: `StaleDataError` if it moved. Raises `ValidationError` for an empty list.
+    *shown* is the list version that the user saw. Raise `StaleDataError` if the list has changed, and
+    `ValidationError` if it is empty or still has invalid rows.
     """
     require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
@@ -146,7 +147,7 @@ def submit(
 
 
 def _from_returned(state: ListState) -> ListState:
-    """A returned list that needed no change is submitted again through the same two steps."""
+    """Move a returned list to draft, so that it can be resubmitted even if it needed no change."""
     return (
         transition(LIST_MOVES, state, ListState.draft, msg("The works list"))
         if state is ListState.returned
@@ -191,50 +192,50 @@ def _write(session: Session, act: Actor, row: WorksList, columns: Mapping[str, S
 
 
 def _copy(session: Session, submission: Submission, row: WorksList) -> None:
-    """The draft's rows, numbered anew, and what they are found by; inside the database."""
+    """Copy the draft's rows, renumbered, and their search texts into the submission, within the database."""
     number = sa.func.row_number().over(order_by=Work.number)
-    whose = sa.literal(submission.id, type_=SubmittedWork.__table__.columns["submission_id"].type)
+    owner_id = sa.literal(submission.id, type_=SubmittedWork.__table__.columns["submission_id"].type)
     consent = sa.func.coalesce(Work.consent, row.consent.value)
     values = [consent if name == "consent" else getattr(Work, name) for name in COLUMNS]
-    mine = Work.list_id == row.id
+    in_list = Work.list_id == row.id
     session.execute(
         sa.insert(SubmittedWork).from_select(
-            ["submission_id", "number", *COLUMNS], sa.select(whose, number, *values).where(mine)
+            ["submission_id", "number", *COLUMNS], sa.select(owner_id, number, *values).where(in_list)
         )
     )
     session.execute(
         sa.insert(SubmittedText).from_select(
             ["submission_id", "number", "text", "sorted_by"],
-            sa.select(whose, number, Work.search, Work.sorted_by).where(mine),
+            sa.select(owner_id, number, Work.search, Work.sorted_by).where(in_list),
         )
     )
 
 
-# --- reading --------------------------------------------------------------------------------------
+# --- Queries ---
 
 
 @db.cached_query
 def submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
-    """The latest submission of every member of the campaign, by member id. Access is the caller's."""
+    """Return each member's latest submission in the campaign, by member ID. The caller checks access."""
     return _latest(_of_campaign(session, campaign_id))
 
 
 def submissions_of(
     session: Session, campaign_id: str, member_ids: Iterable[str]
 ) -> Mapping[str, SubmissionView]:
-    """What `submissions` says of these members."""
+    """Return `get_latest_submissions` for these members only."""
     return _latest(_of_members(session, campaign_id, tuple(member_ids)))
 
 
 @db.cached_query
 def count_unreviewed(session: Session, campaign_id: str) -> int:
-    """How many lists are submitted, and neither accepted nor returned. Access is the caller's."""
+    """Count the submitted lists that are not yet accepted or returned. The caller checks access."""
     waiting = WorksList.campaign_id == campaign_id, WorksList.state == ListState.submitted
     return session.scalar(sa.select(sa.func.count()).where(*waiting)) or 0
 
 
 def _latest(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
-    # An entry that was merged into another has submitted, and has no list any more.
+    # An entry that was merged into another still has submissions, but no list.
     return {row.member_id: submission_view(row, row.state) for row in rows if row.state is not None}
 
 
@@ -249,31 +250,33 @@ def _of_members(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
 
 
 def history(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> tuple[SubmissionView, ...]:
-    """All submissions of a member, the latest first; of the earlier ones the state says nothing any more."""
+    """Return a member's submissions, newest first. ``state`` is meaningful only for the first."""
     require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.participation(session, campaign_id, member_id)
     row = _list(session, campaign_id, member_id)
-    found = session.scalars(
+    rows = session.scalars(
         sa.select(Submission)
         .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id)
         .order_by(Submission.number.desc())
     )
-    return tuple(submission_view(one, row.state if row else ListState.submitted) for one in found)
+    return tuple(
+        submission_view(submission, row.state if row else ListState.submitted) for submission in rows
+    )
 
 
 def submission_rows(session: Session, submission_id: str) -> WorkColumns:
-    """The rows of a submission in order, consents spelled out. Access is the caller's."""
+    """Return a submission's rows in order, with explicit consents. The caller checks access."""
     query = sa.select(*raw(SubmittedWork)).where(SubmittedWork.submission_id == submission_id)
     return works_of(session.execute(query.order_by(SubmittedWork.number)).all())
 
 
 @db.cached_query
 def listed_where(session: Session, submission_id: str) -> Mapping[Listing, int]:
-    """How many works of a submission may be listed where, the widest first. Access is the caller's."""
+    """Count a submission's works by consent, widest first. The caller checks access."""
     where = SubmittedWork.submission_id == submission_id
     query = sa.select(SubmittedWork.consent, sa.func.count()).where(where).group_by(SubmittedWork.consent)
-    found = {row[0]: row[1] for row in session.execute(query)}
-    return {one: found[one] for one in Listing if one in found}
+    counts = {row[0]: row[1] for row in session.execute(query)}
+    return {consent: counts[consent] for consent in Listing if consent in counts}
 
 
 def submitted_page(
@@ -290,15 +293,16 @@ def submitted_page(
     page: int = 1,
     only: Collection[int] | None = None,
 ) -> RowsPage:
-    """A page of 50 rows of a submission, for its member and for staff; `NotFound` for everybody else.
+    """Return a page of 50 rows of a submission.
 
-    *search*, *kind*, *sort* and *only* as for `portal.works.lists.service.rows`.
+    *search*, *kind*, *sort* and *only* are as for `portal.works.lists.service.get_draft_page`. Raise
+    `NotFound` unless the actor belongs to the member or is staff.
     """
     readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
     words = normalization.asked(search) or ((),) if search.strip() else ()
-    wanted = _numbers(submission_id, words, kind, only)
-    found = session.scalar(sa.select(sa.func.count()).select_from(wanted.subquery())) or 0
-    pages = max(1, -(-found // PAGE))
+    matching = _numbers(submission_id, words, kind, only)
+    total = session.scalar(sa.select(sa.func.count()).select_from(matching.subquery())) or 0
+    pages = max(1, -(-total // PAGE))
     page = min(max(1, page), pages)
     order = work_order(SubmittedWork, SubmittedText.sorted_by, sort, descending=descending)
     query = _numbers(submission_id, words, kind, only, texts=sort == "title").order_by(*order)
@@ -308,13 +312,13 @@ def submitted_page(
             SubmittedWork.submission_id == submission_id, SubmittedWork.number.in_(numbers)
         )
     )
-    return RowsPage(in_order(numbers, chosen), page, pages, found)
+    return RowsPage(in_order(numbers, chosen), page, pages, total)
 
 
 def _numbers(
     submission_id: str, words: Words, kind: str, only: Collection[int] | None, *, texts: bool = False
 ) -> sa.Select[Any]:
-    """The numbers of the works that are looked for; *texts* are joined only where they are needed."""
+    """Select the numbers of the matching works. Join the search texts only if needed."""
     query = sa.select(SubmittedWork.number).where(SubmittedWork.submission_id == submission_id)
     if kind:
         query = query.where(SubmittedWork.kind == kind)
@@ -332,13 +336,16 @@ def _numbers(
 def submitted_rows(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> WorkColumns:
-    """All rows of a submission, for its member and for staff (for exports)."""
+    """Return all rows of a submission for export, to its member or to staff."""
     readable(session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id)
     return submission_rows(session, submission_id)
 
 
 def place_of(session: Session, act: Actor, submission_id: str) -> dict[str, str]:
-    """Campaign, member and id of a submission, as use cases take them; `NotFound` for another member's."""
+    """Return a submission's campaign, member and own ID, as keyword arguments for service functions.
+
+    Raise `NotFound` for another member's submission.
+    """
     row = session.get(Submission, submission_id)
     if row is None:
         raise NotFound
@@ -349,19 +356,22 @@ def place_of(session: Session, act: Actor, submission_id: str) -> dict[str, str]
 def submitted_from(
     session: Session, act: Actor, *, submission_id: str, first: int, limit: int
 ) -> tuple[NumberedRow, ...]:
-    """At most *limit* works of a submission from the number *first* on, for its member and for staff."""
+    """Return up to *limit* works of a submission, starting at number *first*, to its member or to staff."""
     place_of(session, act, submission_id)
     query = sa.select(SubmittedWork).where(
         SubmittedWork.submission_id == submission_id, SubmittedWork.number >= first
     )
-    found = session.scalars(query.order_by(SubmittedWork.number).limit(limit)).all()
-    return in_order([one.number for one in found], found)
+    works = session.scalars(query.order_by(SubmittedWork.number).limit(limit)).all()
+    return in_order([work.number for work in works], works)
 
 
 def readable(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str
 ) -> Submission:
-    """A submission, for its member and for staff; `NotFound` for everybody else (for this room)."""
+    """Return a submission's row. Raise `NotFound` unless the actor belongs to the member or is staff.
+
+    For this package only.
+    """
     require_permission(act, Permission.works_read, member_id=member_id)
     row = session.get(Submission, submission_id)
     if row is None or (row.campaign_id, row.member_id) != (campaign_id, member_id):
