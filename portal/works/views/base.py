@@ -1,4 +1,4 @@
-"""What all pages of works lists need: where they are registered, for whom they are, the words for columns."""
+"""The works blueprint, column labels, and helpers shared by its views."""
 
 from __future__ import annotations
 
@@ -50,19 +50,19 @@ COLUMN_WORDS: dict[str, LazyMessage | str] = {
 
 
 def own_member(act: Actor) -> str:
-    """The acting member; a list is always some member's."""
+    """Return the acting member's ID. Raise `NotFound` if the actor does not belong to a member."""
     if act.member_id is None:
         raise NotFound
     return act.member_id
 
 
 def member_scope(act: Actor, campaign_id: str) -> dict[str, Any]:
-    """The acting member's place in a campaign, as use cases take it."""
+    """Return the campaign and acting member IDs, as keyword arguments for service functions."""
     return {"campaign_id": campaign_id, "member_id": own_member(act)}
 
 
 def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> str:
-    """A page of the room, with the campaign and the words that its templates use."""
+    """Render a works template with the campaign and the shared labels in its context."""
     campaign = db.read(campaigns.get, act, campaign_id)
     return render_template(
         f"works/{template}.html",
@@ -80,17 +80,17 @@ def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> s
 
 
 def wait(errand_id: str) -> ResponseReturnValue:
-    """To the page that shows how far the worker is."""
+    """Redirect to a background task's progress page."""
     return redirect(url_for("errands.show", errand_id=errand_id), 303)
 
 
 def passing() -> Files:
-    """Where files are for some days."""
+    """Return the temporary file store."""
     return cast("Files", current_app.extensions["rensho-passing"])
 
 
 def download(data: bytes, mimetype: str, name: str) -> Response:
-    """A file to take along."""
+    """Return *data* as a file download."""
     response = Response(data, mimetype=mimetype)
     response.headers["Content-Disposition"] = as_file(name)
     return response

@@ -1,4 +1,4 @@
-"""What has changed since the last submission, as a file: at once, or by the worker where lists are long."""
+"""Download the changes since the previous submission as CSV. Long lists use a background task."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from portal.works.submissions import changes
 from portal.works.views.base import bp, download, member_scope, render_page, wait
 
 
-def _file(act: Actor, campaign_id: str, **which: Any) -> ResponseReturnValue:
-    here = {"campaign_id": campaign_id, **which}
-    found = db.read(changes.changes, act, **here)
-    listed = () if found is None else found.listed
+def _file(act: Actor, campaign_id: str, **source: Any) -> ResponseReturnValue:
+    scope = {"campaign_id": campaign_id, **source}
+    list_changes = db.read(changes.changes, act, **scope)
+    listed = () if list_changes is None else list_changes.listed
     if listed is not None:
         return download(changes.written(listed, language()), "text/csv", "changes.csv")
     if request.method == "POST":
-        return wait(db.run(changes.ask, act, **here))
-    return render_page("changes", act, campaign_id, changes=found)
+        return wait(db.run(changes.ask, act, **scope))
+    return render_page("changes", act, campaign_id, changes=list_changes)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/changes.csv", Permission.works_read, methods=("GET", "POST"))
 def own_changes(campaign_id: str) -> ResponseReturnValue:
-    """How the acting member's list differs from what it has submitted."""
+    """Download the changes in the acting member's draft since its last submission."""
     act = current_actor()
     return _file(act, **member_scope(act, campaign_id))
 
@@ -41,5 +41,5 @@ def own_changes(campaign_id: str) -> ResponseReturnValue:
     methods=("GET", "POST"),
 )
 def submitted_changes(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
-    """How a submission differs from the one before."""
+    """Download the changes in a submission since the previous one."""
     return _file(current_actor(), campaign_id, member_id=member_id, submission_id=submission_id)

@@ -1,4 +1,4 @@
-"""Pictures of works for pages: by kind and year."""
+"""The chart of works by kind and year."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from portal.works.stats import WorksFigures
 
 
 def kinds_and_years(figures: WorksFigures) -> ChartFigure:
-    """Works by kind and year of first publication; the table has the same spans of years."""
-    words = {kind: KIND_WORDS[kind].render(language()) for kind in figures.kinds}
-    counts = {words[kind]: years for kind, years in figures.kinds.items()}
+    """Chart works by kind and year of first publication. Its data table uses the same year ranges."""
+    kind_labels = {kind: KIND_WORDS[kind].render(language()) for kind in figures.kinds}
+    counts = {kind_labels[kind]: years for kind, years in figures.kinds.items()}
     unknown = gettext("year not known")
     bins, rows = bars.binned(counts)
     title = gettext("Works by kind and year")
-    said = ChartLabels(
+    chart_labels = ChartLabels(
         "works",
         title,
         ngettext("%(num)s work:", "%(num)s works:", figures.total)
@@ -29,7 +29,9 @@ def kinds_and_years(figures: WorksFigures) -> ChartFigure:
     return ChartFigure(
         "works",
         title,
-        drawings(lambda width: bars.years(counts, said=said, unknown=unknown, width=width)) if counts else (),
+        drawings(lambda width: bars.years(counts, said=chart_labels, unknown=unknown, width=width))
+        if counts
+        else (),
         table(
             [gettext("Kind"), gettext("Year"), gettext("Works")],
             [

@@ -1,4 +1,4 @@
-"""Titles that stand in the lists of several members: what a member says of each, what staff decide."""
+"""Pages on which members answer, and staff settle, claims to works that several members list."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from portal.works.forms import ClaimForm, SettleForm
 from portal.works.views.base import bp, member_scope, render_page
 
 PAGE: Final = 50
-"""Titles on one page."""
+"""Claims per page."""
 
 STATE_WORDS: Final[dict[State, tuple[LazyMessage, str]]] = {
     State.waits: (msg("Open"), "wait"),
@@ -52,134 +52,134 @@ One = TypeVar("One")
 
 @route(bp, "/campaigns/<campaign_id>/works/claims", Permission.claim_read)
 def claims(campaign_id: str) -> ResponseReturnValue:
-    """Titles that stand in several lists: for staff all, for a member its own without the others' names."""
+    """List claims: all of them for staff, or a member's own without the other members' names."""
     act = current_actor()
     if act.is_staff:
         return _staff(act, campaign_id, SettleForm())
-    own = db.read(service.own_claims, act, **member_scope(act, campaign_id))
-    shown = _paged(sorted(own, key=lambda one: not one.asked))
-    return render_page("own_claims", act, campaign_id, **shown, **_WORDS)
+    member_claims = db.read(service.own_claims, act, **member_scope(act, campaign_id))
+    context = _paged(sorted(member_claims, key=lambda item: not item.asked))
+    return render_page("own_claims", act, campaign_id, **context, **_WORDS)
 
 
-def _paged(found: Sequence[One]) -> dict[str, Any]:
-    """A page of titles; those of which something is asked come first."""
-    pages = max(1, -(-len(found) // PAGE))
+def _paged(items: Sequence[One]) -> dict[str, Any]:
+    """Return the template context for the requested page of claims."""
+    pages = max(1, -(-len(items) // PAGE))
     page = min(max(1, request.args.get("page", 1, type=int)), pages)
-    return {"claims": found[(page - 1) * PAGE : page * PAGE], "page": page, "pages": pages}
+    return {"claims": items[(page - 1) * PAGE : page * PAGE], "page": page, "pages": pages}
 
 
-# --- a member -------------------------------------------------------------------------------------
+# --- For members ---
 
 
 @route(bp, "/campaigns/<campaign_id>/works/claims/mark", Permission.claim_mark, methods=("POST",))
 def mark(campaign_id: str) -> ResponseReturnValue:
-    """Say the same of the chosen titles: that they are owned jointly, or that they are not the member's."""
+    """Mark all selected works as jointly owned, or as not belonging to the member."""
     act = current_actor()
-    here = {**member_scope(act, campaign_id), "keys": request.form.getlist("key")}
+    arguments = {**member_scope(act, campaign_id), "keys": request.form.getlist("key")}
     if request.form.get("do") == "none":
-        number = db.run(service.answer_claims, act, **here, answer=NOT_OURS)
-        sentence = msg_plural(
+        number = db.run(service.answer_claims, act, **arguments, answer=NOT_OURS)
+        message = msg_plural(
             "You have said that %(n)s title is not yours.",
             "You have said that %(n)s titles are not yours.",
             number,
         )
     else:
-        number = db.run(service.mark_joint, act, **here)
-        sentence = msg_plural(
+        number = db.run(service.mark_joint, act, **arguments)
+        message = msg_plural(
             "You have said that %(n)s title is owned jointly.",
             "You have said that %(n)s titles are owned jointly.",
             number,
         )
-    return flash_and_redirect(sentence, ".claims", campaign_id=campaign_id)
+    return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/claims/<claim_key>", Permission.claim_read)
 def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
-    """One title that another member lists too, and what the own company says of it."""
+    """Show a work that another member also lists, with the acting member's answer."""
     act = current_actor()
-    found = _own(act, campaign_id, claim_key)
-    return _claim(act, campaign_id, found, ClaimForm(data=ClaimForm.of(found)).prepare())
+    own_claim = _own(act, campaign_id, claim_key)
+    return _claim(act, campaign_id, own_claim, ClaimForm(data=ClaimForm.of(own_claim)).prepare())
 
 
 @route(
     bp, "/campaigns/<campaign_id>/works/claims/<claim_key>/answer", Permission.claim_mark, methods=("POST",)
 )
 def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
-    """Say what the company has in a title, or that it is not its own."""
+    """Save the member's interest in a work, or that it disclaims the work."""
     act, form = current_actor(), ClaimForm().prepare()
-    found = _own(act, campaign_id, claim_key)
+    own_claim = _own(act, campaign_id, claim_key)
     if not form.validate_on_submit():
-        return _claim(act, campaign_id, found, form, status=422)
-    here = member_scope(act, campaign_id)
+        return _claim(act, campaign_id, own_claim, form, status=422)
+    scope = member_scope(act, campaign_id)
     try:
-        db.run(service.answer_claims, act, **here, keys=[claim_key], answer=form.answer(found.row))
+        db.run(service.answer_claims, act, **scope, keys=[claim_key], answer=form.answer(own_claim.row))
     except Conflict as error:
-        return _claim(act, campaign_id, found, form, error, error.status)
+        return _claim(act, campaign_id, own_claim, form, error, error.status)
     return flash_and_redirect(msg("Your answer is kept."), ".claims", campaign_id=campaign_id)
 
 
 def _own(act: Actor, campaign_id: str, claim_key: str) -> OwnClaim:
-    own = db.read(service.own_claims, act, **member_scope(act, campaign_id))
-    found = next((one for one in own if one.key == claim_key), None)
-    if found is None:
+    member_claims = db.read(service.own_claims, act, **member_scope(act, campaign_id))
+    own_claim = next((item for item in member_claims if item.key == claim_key), None)
+    if own_claim is None:
         raise NotFound(msg("This title does not stand in another member’s list any more."))
-    return found
+    return own_claim
 
 
 def _claim(
     act: Actor,
     campaign_id: str,
-    found: OwnClaim,
+    own_claim: OwnClaim,
     form: ClaimForm,
-    refused: PortalError | None = None,
+    error: PortalError | None = None,
     status: int = 200,
 ) -> ResponseReturnValue:
     return render_page(
-        "claim", act, campaign_id, claim=found, form=form, problems=_problems(refused), **_WORDS
+        "claim", act, campaign_id, claim=own_claim, form=form, problems=_problems(error), **_WORDS
     ), status
 
 
-def _problems(refused: PortalError | None) -> tuple[FieldError, ...]:
-    if isinstance(refused, ValidationError):
-        return refused.problems
-    return () if refused is None else (FieldError("", refused.sentence),)
+def _problems(error: PortalError | None) -> tuple[FieldError, ...]:
+    if isinstance(error, ValidationError):
+        return error.problems
+    return () if error is None else (FieldError("", error.sentence),)
 
 
-# --- staff ----------------------------------------------------------------------------------------
+# --- For staff ---
 
 
 def _staff(
-    act: Actor, campaign_id: str, form: SettleForm, refused: PortalError | None = None, status: int = 200
+    act: Actor, campaign_id: str, form: SettleForm, error: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
-    found = db.read(service.claims, act, campaign_id=campaign_id)
-    shown = _paged(sorted(found, key=lambda one: one.settled))
-    ids = {member_id for one in shown["claims"] for member_id in one.rows}
+    all_claims = db.read(service.claims, act, campaign_id=campaign_id)
+    context = _paged(sorted(all_claims, key=lambda item: item.settled))
+    ids = {member_id for item in context["claims"] for member_id in item.rows}
     names = db.read(lambda s, _a: members.member_names(s, ids), act)
     return render_page(
-        "claims", act, campaign_id, **shown, names=names, form=form, problems=_problems(refused), **_WORDS
+        "claims", act, campaign_id, **context, names=names, form=form, problems=_problems(error), **_WORDS
     ), status
 
 
 @route(bp, "/campaigns/<campaign_id>/works/claims/settle", Permission.claim_settle, methods=("POST",))
 def settle(campaign_id: str) -> ResponseReturnValue:
-    """Decide whose the chosen titles are, with a reason."""
+    """Record a ruling, with a reason, on who owns the selected works."""
     form, act, keys = SettleForm(), current_actor(), request.form.getlist("key")
     if not form.validate_on_submit():
         return _staff(act, campaign_id, form, status=422)
     owners: dict[str, list[str]] = defaultdict(list)
     for key, member_id in _pairs("owner"):
         owners[key].append(member_id)
-    given = {"reason": form.reason.data, "keys": keys, "owners": owners, "shown": dict(_pairs("shown"))}
+    arguments = {"reason": form.reason.data, "keys": keys, "owners": owners, "shown": dict(_pairs("shown"))}
     try:
-        number = db.run(service.settle, act, campaign_id=campaign_id, **given)
+        number = db.run(service.settle, act, campaign_id=campaign_id, **arguments)
     except (ValidationError, Conflict) as error:
         return _staff(act, campaign_id, form, error, error.status)
-    sentence = msg_plural(
+    message = msg_plural(
         "It is decided whose %(n)s title is.", "It is decided whose %(n)s titles are.", number
     )
-    return flash_and_redirect(sentence, ".claims", campaign_id=campaign_id)
+    return flash_and_redirect(message, ".claims", campaign_id=campaign_id)
 
 
 def _pairs(name: str) -> list[tuple[str, str]]:
-    """Fields whose value belongs to a title: its key, a colon, the value."""
-    return [(key, value) for key, _, value in (one.partition(":") for one in request.form.getlist(name))]
+    """Parse the form values named *name*, each of the form ``<claim key>:<value>``."""
+    return [(key, value) for key, _, value in (entry.partition(":") for entry in request.form.getlist(name))]

@@ -1,4 +1,4 @@
-"""Works that may stand twice in the member's own list."""
+"""Pages for reviewing possible duplicates in the member's own list."""
 
 from __future__ import annotations
 
@@ -34,49 +34,49 @@ _WORDS: Final[Mapping[str, LazyMessage]] = {
 
 @route(bp, "/campaigns/<campaign_id>/works/doubles", Permission.works_read)
 def show_doubles(campaign_id: str) -> ResponseReturnValue:
-    """Pairs of works that may be one, side by side with what differs."""
+    """Show possible duplicates side by side, with the fields that differ."""
     act = current_actor()
-    here = member_scope(act, campaign_id)
-    found = db.read(duplicates.doubles, act, **here)
+    scope = member_scope(act, campaign_id)
+    result = db.read(duplicates.doubles, act, **scope)
     return render_page(
         "doubles",
         act,
         campaign_id,
-        found=found,
-        pairs=[(one, compared(one.first.row, one.second.row, language())) for one in found.pairs],
-        list=db.read(service.works_list, act, **here),
+        found=result,
+        pairs=[(pair, compared(pair.first.row, pair.second.row, language())) for pair in result.pairs],
+        list=db.read(service.works_list, act, **scope),
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/works/doubles", Permission.works_edit, methods=("POST",))
 def decide_double(campaign_id: str) -> ResponseReturnValue:
-    """Say of two works that they are one, which makes them one row, or that they are two."""
+    """Merge two works into one row, mark them as distinct, or remove that mark."""
     act = current_actor()
-    here = member_scope(act, campaign_id)
-    what: dict[str, Any] = {
+    scope = member_scope(act, campaign_id)
+    pair: dict[str, Any] = {
         "first": _number("first"),
         "second": _number("second"),
         "shown": _number("version"),
     }
-    do = request.form.get("do")
-    if do == "ask":
-        db.run(duplicates.keep_apart, act, **here, **what, apart=False)
+    action = request.form.get("do")
+    if action == "ask":
+        db.run(duplicates.keep_apart, act, **scope, **pair, apart=False)
         return flash_and_redirect(msg("The pair is shown again."), ".show_doubles", campaign_id=campaign_id)
-    if do == "two":
-        db.run(duplicates.keep_apart, act, **here, **what)
-        sentence, way_back = msg("They stay two works."), url_for(".decide_double", campaign_id=campaign_id)
-        fields = {"first": what["first"], "second": what["second"], "version": what["shown"], "do": "ask"}
+    if action == "two":
+        db.run(duplicates.keep_apart, act, **scope, **pair)
+        message, undo_url = msg("They stay two works."), url_for(".decide_double", campaign_id=campaign_id)
+        fields = {"first": pair["first"], "second": pair["second"], "version": pair["shown"], "do": "ask"}
     else:
-        db.run(duplicates.merge_rows, act, **here, **what)
-        sentence, way_back = msg("The two are one work now."), url_for(".undo", campaign_id=campaign_id)
-        fields = {"version": what["shown"] + 1}
-    given = {name: str(value) for name, value in fields.items()}
-    return done_for_now(sentence, way_back, given, ".show_doubles", campaign_id=campaign_id)
+        db.run(duplicates.merge_rows, act, **scope, **pair)
+        message, undo_url = msg("The two are one work now."), url_for(".undo", campaign_id=campaign_id)
+        fields = {"version": pair["shown"] + 1}
+    undo_fields = {name: str(value) for name, value in fields.items()}
+    return done_for_now(message, undo_url, undo_fields, ".show_doubles", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/doubles/look", Permission.works_edit, methods=("POST",))
 def look_for_doubles(campaign_id: str) -> ResponseReturnValue:
-    """Have a long list looked through by the worker."""
+    """Start a background scan of a long list for duplicates."""
     act = current_actor()
     return wait(db.run(tasks.ask_look, act, **member_scope(act, campaign_id)))
 
@@ -89,7 +89,7 @@ def _number(field: str) -> int:
 
 
 def compared(one: WorkRow, other: WorkRow, tag: str) -> list[tuple[str, str, str]]:
-    """The title, and each field in which two works differ: what it is called, and what either says."""
+    """Return (label, first value, second value) for the title and each field that differs."""
     return [
         (
             HEADINGS[Column(name)][tag == "ja"],
@@ -102,9 +102,9 @@ def compared(one: WorkRow, other: WorkRow, tag: str) -> list[tuple[str, str, str
 
 
 def said(name: str, value: Any, tag: str) -> str:
-    """The value of a work's field *name* in words, for a reader of language *tag*."""
+    """Format the value of the work field *name* for display in language *tag*."""
     if isinstance(value, tuple):
-        return " · ".join(said(name, one, tag) for one in value)
+        return " · ".join(said(name, item, tag) for item in value)
     if isinstance(value, bool):
         return (msg("yes") if value else msg("no")).render(tag)
     if isinstance(value, Fraction):

@@ -1,4 +1,4 @@
-"""Works lists to take along."""
+"""Pages for downloading works lists."""
 
 from __future__ import annotations
 
@@ -17,60 +17,63 @@ from portal.works.formats import spreadsheet
 from portal.works.views.base import bp, download, member_scope, render_page, wait
 
 
-def _export(act: Actor, kind: str, **what: Any) -> ResponseReturnValue:
-    """A small list at once; a large one is asked for (POST), and made by the worker."""
+def _export(act: Actor, kind: str, **scope: Any) -> ResponseReturnValue:
+    """Send a small export directly. A large one is requested by POST and runs as a background task."""
     if request.method == "POST":
-        return wait(db.run(exports.ask_export, act, **what, kind=kind))
+        return wait(db.run(exports.ask_export, act, **scope, kind=kind))
     exports.require_format(kind)
-    if db.read(exports.offered, act, **what).is_large:
-        return _offer(act, **what)
-    data = exports.written(db.read(exports.content, act, **what, kind=kind), kind, language())
-    return download(data, exports.FORMATS[kind].mimetype, exports.file_name(what["submission_id"], kind))
+    if db.read(exports.offered, act, **scope).is_large:
+        return _offer(act, **scope)
+    data = exports.written(db.read(exports.content, act, **scope, kind=kind), kind, language())
+    return download(data, exports.FORMATS[kind].mimetype, exports.file_name(scope["submission_id"], kind))
 
 
-def _offer(act: Actor, **what: Any) -> ResponseReturnValue:
-    """The page that says which files there are, and what each is for."""
-    there = {"campaign_id": what["campaign_id"]}
-    if what["submission_id"] is None:
-        address, back = ".export", url_for(".show", **there)
+def _offer(act: Actor, **scope: Any) -> ResponseReturnValue:
+    """Render the page that lists the export formats and their purposes."""
+    url_args = {"campaign_id": scope["campaign_id"]}
+    if scope["submission_id"] is None:
+        endpoint, back = ".export", url_for(".show", **url_args)
     else:
-        there = what
-        address, back = (
+        url_args = scope
+        endpoint, back = (
             ".export_submission",
             url_for(
                 ".staff",
-                campaign_id=what["campaign_id"],
-                member_id=what["member_id"],
-                submission=what["submission_id"],
+                campaign_id=scope["campaign_id"],
+                member_id=scope["member_id"],
+                submission=scope["submission_id"],
             ),
         )
     return render_page(
         "export",
         act,
-        what["campaign_id"],
-        offered=db.read(exports.offered, act, **what),
-        files=[(one, url_for(address, **there, kind=kind), kind) for kind, one in exports.FORMATS.items()],
+        scope["campaign_id"],
+        offered=db.read(exports.offered, act, **scope),
+        files=[
+            (export_format, url_for(endpoint, **url_args, kind=kind), kind)
+            for kind, export_format in exports.FORMATS.items()
+        ],
         back=back,
-        submission=None if what["submission_id"] is None else what,
+        submission=None if scope["submission_id"] is None else scope,
     )
 
 
 @route(bp, "/works/template.csv", Permission.works_read)
 def template() -> ResponseReturnValue:
-    """An empty list to fill in."""
+    """Download an empty CSV template."""
     return download(spreadsheet.template_csv(language()), "text/csv", "works.csv")
 
 
 @route(bp, "/campaigns/<campaign_id>/works/files", Permission.works_read)
 def files(campaign_id: str) -> ResponseReturnValue:
-    """Which files there are of the acting member's list."""
+    """List the export formats for the acting member's draft."""
     act = current_actor()
     return _offer(act, **member_scope(act, campaign_id), submission_id=None)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/works.<kind>", Permission.works_read, methods=("GET", "POST"))
 def export(campaign_id: str, kind: str) -> ResponseReturnValue:
-    """The acting member's list as a file of one kind."""
+    """Export the acting member's draft in format *kind*."""
     act = current_actor()
     return _export(act, kind, **member_scope(act, campaign_id), submission_id=None)
 
@@ -81,9 +84,9 @@ def export(campaign_id: str, kind: str) -> ResponseReturnValue:
     Permission.works_read,
 )
 def submission_files(campaign_id: str, member_id: str, submission_id: str) -> ResponseReturnValue:
-    """Which files there are of a submission."""
-    here = {"campaign_id": campaign_id, "member_id": member_id}
-    return _offer(current_actor(), **here, submission_id=submission_id)
+    """List the export formats for a submission."""
+    scope = {"campaign_id": campaign_id, "member_id": member_id}
+    return _offer(current_actor(), **scope, submission_id=submission_id)
 
 
 @route(
@@ -93,6 +96,6 @@ def submission_files(campaign_id: str, member_id: str, submission_id: str) -> Re
     methods=("GET", "POST"),
 )
 def export_submission(campaign_id: str, member_id: str, submission_id: str, kind: str) -> ResponseReturnValue:
-    """A submission as a file of one kind."""
-    here = {"campaign_id": campaign_id, "member_id": member_id}
-    return _export(current_actor(), kind, **here, submission_id=submission_id)
+    """Export a submission in format *kind*."""
+    scope = {"campaign_id": campaign_id, "member_id": member_id}
+    return _export(current_actor(), kind, **scope, submission_id=submission_id)

@@ -1,4 +1,4 @@
-"""The member's own works list, and the association's view of all of them."""
+"""Pages for a member's own works list, and the staff overview of all lists."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from portal.works.views.base import COLUMN_WORDS, bp, member_scope, render_page,
 
 @route(bp, "/campaigns/<campaign_id>/works", Permission.works_read)
 def show(campaign_id: str) -> ResponseReturnValue:
-    """The acting member's list; for staff what every member has submitted."""
+    """Show the acting member's list or, for staff, every member's submission."""
     act = current_actor()
     if act.is_staff:
         return _submitted(act, campaign_id)
@@ -38,23 +38,23 @@ def show(campaign_id: str) -> ResponseReturnValue:
 def list_page(
     act: Actor, campaign_id: str, form: UploadForm, refused: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
-    """The member's own list, with the form for a file (and why the last one was refused)."""
-    here = member_scope(act, campaign_id)
-    remarks = db.read(service.own_remarks, act, **here)
+    """Render the member's own list with the upload form and any error from the last upload."""
+    scope = member_scope(act, campaign_id)
+    remarks = db.read(service.own_remarks, act, **scope)
     table, at_rows = listing(filters.REMARKED if remarks else filters.WORKS), _at_rows(remarks)
     only = sorted(at_rows) if table.wanted.of("remarks") else None
-    found = db.read(service.rows, act, **here, **filters.asked(table.wanted), only=only)
+    rows_page = db.read(service.rows, act, **scope, **filters.asked(table.wanted), only=only)
     page = render_page(
         "show",
         act,
         campaign_id,
-        list=db.read(service.works_list, act, **here),
-        page=found,
-        table=table.of(Slice(found.rows, found.page, found.pages, found.found)),
-        claims=db.read(service.own_claims, act, **here),
+        list=db.read(service.works_list, act, **scope),
+        page=rows_page,
+        table=table.of(Slice(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
+        claims=db.read(service.own_claims, act, **scope),
         remarks=remarks,
         at_rows=at_rows,
-        picture=charts.kinds_and_years(db.read(stats.of_member, act, **here)),
+        picture=charts.kinds_and_years(db.read(stats.of_member, act, **scope)),
         form=form,
         refused=refused,
     )
@@ -62,63 +62,65 @@ def list_page(
 
 
 def _at_rows(remarks: Sequence[service.Remark]) -> dict[int, service.Remark]:
-    """What was said to works that are in the draft still, by the number of their row."""
-    return {one.place: one for one in remarks if one.place is not None}
+    """Index the remarks on works that are still in the draft by row number."""
+    return {remark.place: remark for remark in remarks if remark.place is not None}
 
 
 def _submitted(act: Actor, campaign_id: str) -> ResponseReturnValue:
     db.read(campaigns.get, act, campaign_id)
     joined = [
-        one.member_id
-        for one in db.read(lambda s, _a: campaigns.participants(s, campaign_id), act)
-        if one.state == "joined"
+        participant.member_id
+        for participant in db.read(lambda s, _a: campaigns.participants(s, campaign_id), act)
+        if participant.state == "joined"
     ]
     views = db.read(lambda s, _a: members.members(s, joined), act)
     submissions = db.read(lambda s, _a: service.submissions(s, campaign_id), act)
     lists = [
-        filters.MemberList(key, one.names, one.reading, one.category, one.kind, submissions.get(key))
-        for key, one in views.items()
+        filters.MemberList(
+            key, member.names, member.reading, member.category, member.kind, submissions.get(key)
+        )
+        for key, member in views.items()
     ]
     table = listing(filters.LISTS)
-    shown = filters.shown(table.wanted, lists, language())
+    table_page = filters.shown(table.wanted, lists, language())
     return render_page(
         "submitted",
         act,
         campaign_id,
-        lists=shown.rows,
+        lists=table_page.rows,
         joined=len(joined),
-        table=table.of(shown),
+        table=table.of(table_page),
         claims=db.read(lambda s, _a: service.open_claims(s, campaign_id), act),
     )
 
 
 @route(bp, "/campaigns/<campaign_id>/works/rows/new", Permission.works_edit, methods=("GET", "POST"))
 def new_row(campaign_id: str) -> ResponseReturnValue:
-    """Add one work by hand."""
+    """Add a work manually."""
     return _row(campaign_id, None)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/rows/<int:number>", Permission.works_edit, methods=("GET", "POST"))
 def edit_row(campaign_id: str, number: int) -> ResponseReturnValue:
-    """Change one work."""
+    """Edit a work."""
     return _row(campaign_id, number)
 
 
 def column_words(problem: FieldError) -> str | LazyMessage:
-    """The column's name for people; a field of the form is named, and linked, by the form itself."""
+    """Return an error's location: a form field's name, which the form labels and links, or a label."""
     where = str(problem.where)
     return where if hasattr(RowForm, where) else COLUMN_WORDS.get(where, problem.place)
 
 
 def _row(campaign_id: str, number: int | None) -> ResponseReturnValue:
     act = current_actor()
-    here = member_scope(act, campaign_id)
-    shown = {} if number is None else RowForm.of(db.read(service.get_row, act, **here, number=number).row)
-    form = RowForm(data={**shown, "version": db.read(service.works_list, act, **here).version}).prepare()
+    scope = member_scope(act, campaign_id)
+    initial = {} if number is None else RowForm.of(db.read(service.get_row, act, **scope, number=number).row)
+    form = RowForm(data={**initial, "version": db.read(service.works_list, act, **scope).version}).prepare()
     problems: tuple[FieldError, ...] = ()
     status = 422
     if form.validate_on_submit():
-        problems, status = saved(act, here, form, number=number)
+        problems, status = saved(act, scope, form, number=number)
         if not problems:
             if _in_the_table() and number is not None:
                 return _line(campaign_id, number, saved=True)
@@ -128,8 +130,8 @@ def _row(campaign_id: str, number: int | None) -> ResponseReturnValue:
         if "line" in request.args:
             return _line(campaign_id, number)
         template = "row_inline"
-        form.apart(f"-{number}")  # several rows of the table may be open
-    remark = _at_rows(db.read(service.own_remarks, act, **here)).get(number or 0)
+        form.apart(f"-{number}")  # Several rows can be edited at once.
+    remark = _at_rows(db.read(service.own_remarks, act, **scope)).get(number or 0)
     page = render_page(template, act, campaign_id, form=form, number=number, problems=problems, remark=remark)
     return page, status if form.errors or problems else 200
 
@@ -137,7 +139,7 @@ def _row(campaign_id: str, number: int | None) -> ResponseReturnValue:
 def saved(
     act: Actor, here: Mapping[str, str], form: RowForm, *, number: int | None = None, mends: int | None = None
 ) -> tuple[tuple[FieldError, ...], int]:
-    """Save what the form says. What was wrong with it (what was typed stays), and the answer's status."""
+    """Save the work form. Return any errors and the HTTP status; the form keeps the user's input."""
     try:
         db.run(
             service.save_row,
@@ -149,8 +151,8 @@ def saved(
             shown=form.version.data,
         )
     except ValidationError as error:
-        return tuple(FieldError(column_words(one), one.sentence) for one in error.problems), 422
-    except Conflict as error:  # the list, or the campaign, is another one now
+        return tuple(FieldError(column_words(problem), problem.sentence) for problem in error.problems), 422
+    except Conflict as error:  # The list or the campaign has changed.
         problems: tuple[FieldError, ...] = (FieldError("", error.sentence),)
         if isinstance(error, StaleDataError):
             problems += (FieldError("", msg("Look at the list; then save again, or leave it.")),)
@@ -161,21 +163,21 @@ def saved(
 
 
 def _in_the_table() -> bool:
-    """Whether the page's script asks for a row, to be changed where it stands."""
+    """Return True for an htmx request, which edits a row inline."""
     return request.headers.get("HX-Request") == "true"
 
 
 def _line(campaign_id: str, number: int, *, saved: bool = False) -> ResponseReturnValue:
-    """A row of the list's table by itself."""
+    """Render a single row of the works table."""
     act = current_actor()
-    here = member_scope(act, campaign_id)
+    scope = member_scope(act, campaign_id)
     return render_page(
         "row_line",
         act,
         campaign_id,
-        one=db.read(service.get_row, act, **here, number=number),
-        list=db.read(service.works_list, act, **here),
-        at_rows=_at_rows(db.read(service.own_remarks, act, **here)),
+        one=db.read(service.get_row, act, **scope, number=number),
+        list=db.read(service.works_list, act, **scope),
+        at_rows=_at_rows(db.read(service.own_remarks, act, **scope)),
         saved=saved,
     )
 
@@ -184,7 +186,7 @@ def _line(campaign_id: str, number: int, *, saved: bool = False) -> ResponseRetu
     bp, "/campaigns/<campaign_id>/works/rows/<int:number>/delete", Permission.works_edit, methods=("POST",)
 )
 def delete_row(campaign_id: str, number: int) -> ResponseReturnValue:
-    """Take a work out of the list."""
+    """Delete a work from the list."""
     act, version = current_actor(), request.form.get("version", "")
     if not (version.isascii() and version.isdigit() and len(version) < 9):
         raise NotFound
@@ -193,15 +195,15 @@ def delete_row(campaign_id: str, number: int) -> ResponseReturnValue:
 
 
 def done_undoably(sentence: LazyMessage, act: Actor, campaign_id: str) -> ResponseReturnValue:
-    """To the list, which says what was done and offers the way back."""
+    """Redirect to the list with a confirmation message and an undo button."""
     view = db.read(service.works_list, act, **member_scope(act, campaign_id))
-    way_back = url_for(".undo", campaign_id=campaign_id)
-    return done_for_now(sentence, way_back, {"version": str(view.version)}, ".show", campaign_id=campaign_id)
+    undo_url = url_for(".undo", campaign_id=campaign_id)
+    return done_for_now(sentence, undo_url, {"version": str(view.version)}, ".show", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/undo", Permission.works_edit, methods=("POST",))
 def undo(campaign_id: str) -> ResponseReturnValue:
-    """Make the list what it was before its last change."""
+    """Undo the list's last change."""
     act, version = current_actor(), request.form.get("version", "")
     if not (version.isascii() and version.isdigit() and len(version) < 9):
         raise NotFound
@@ -211,22 +213,22 @@ def undo(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/works/submit", Permission.works_submit, methods=("GET", "POST"))
 def submit(campaign_id: str) -> ResponseReturnValue:
-    """Look at what would be submitted, and submit it."""
+    """Review the list and submit it."""
     act = current_actor()
-    here = member_scope(act, campaign_id)
-    view = db.read(service.works_list, act, **here)
+    scope = member_scope(act, campaign_id)
+    view = db.read(service.works_list, act, **scope)
     form = SubmitForm(data={"version": view.version}).prepare()
     if form.validate_on_submit():
-        asked = {"consent": form.consent.data, "shown": form.version.data}
-        if (errand_id := db.run(tasks.ask_submit, act, **here, **asked)) is not None:
-            return wait(errand_id)
-        found = db.run(service.submit, act, **here, **asked)
-        return flash_and_redirect(tasks.submitted(found), ".show", campaign_id=campaign_id)
+        arguments = {"consent": form.consent.data, "shown": form.version.data}
+        if (task_id := db.run(tasks.ask_submit, act, **scope, **arguments)) is not None:
+            return wait(task_id)
+        submission = db.run(service.submit, act, **scope, **arguments)
+        return flash_and_redirect(tasks.submitted(submission), ".show", campaign_id=campaign_id)
     digests: Mapping[service.Listing, str] = {}
     if (
         view.count <= spreadsheet.SMALL_ROWS
-    ):  # of a long list it takes seconds; it stands beside the submission
-        digests, _count = db.read(service.what_would_be_submitted, act, **here)
-    changes = db.read(service.changes, act, **here)
+    ):  # A long list's digest takes seconds, so it is shown only after submitting.
+        digests, _count = db.read(service.what_would_be_submitted, act, **scope)
+    changes = db.read(service.changes, act, **scope)
     page = render_page("submit", act, campaign_id, form=form, list=view, digests=digests, changes=changes)
     return page, 422 if form.errors else 200

@@ -1,4 +1,4 @@
-"""The readings that a list lacks, on one page."""
+"""The page for filling in a list's missing readings."""
 
 from __future__ import annotations
 
@@ -24,63 +24,65 @@ from portal.works.views.base import bp, member_scope, render_page
 
 
 def _form(page: missing_readings.UnreadPage, version: int) -> Form:
-    """A field for each work, with the suggestion in it; ``version`` is the list's on the screen."""
+    """Build a form with a field per work, prefilled with its suggestion, for this list *version*."""
 
     class ReadingsForm(Form):
         version = IntegerField(widget=HiddenInput(), validators=[InputRequired()])
 
-    for one in page.works:
-        field = StringField(one.title, default=one.suggestion, validators=[Optional(), Length(max=500)])
-        setattr(ReadingsForm, f"work-{one.number}", field)
+    for work in page.works:
+        field = StringField(work.title, default=work.suggestion, validators=[Optional(), Length(max=500)])
+        setattr(ReadingsForm, f"work-{work.number}", field)
     return ReadingsForm(data={"version": version})
 
 
 @route(bp, "/campaigns/<campaign_id>/works/readings", Permission.works_edit, methods=("GET", "POST"))
 def readings(campaign_id: str) -> ResponseReturnValue:
-    """Works without a reading, 50 at a time, each with a suggestion to be corrected or taken."""
+    """Show works without a reading, 50 at a time, each with a suggestion to accept or correct."""
     act = current_actor()
-    here, after = member_scope(act, campaign_id), request.args.get("after", "")
+    scope, after = member_scope(act, campaign_id), request.args.get("after", "")
     first = int(after) if after.isascii() and after.isdigit() and len(after) < 9 else 0
-    found = db.read(missing_readings.without_reading, act, **here, after=first)
-    version = db.read(service.works_list, act, **here).version
-    form = _form(found, version)
+    missing = db.read(missing_readings.without_reading, act, **scope, after=first)
+    version = db.read(service.works_list, act, **scope).version
+    form = _form(missing, version)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        fields = {one.number: form[f"work-{one.number}"] for one in found.works}
-        # A suggestion that was not on the screen is not taken.
-        given = {number: field.data or "" for number, field in fields.items() if field.raw_data}
+        fields = {work.number: form[f"work-{work.number}"] for work in missing.works}
+        # Ignore suggestions that were not on the submitted page.
+        entered = {number: field.data or "" for number, field in fields.items() if field.raw_data}
         try:
             count = db.run(
-                missing_readings.give_readings, act, **here, given=given, shown=form["version"].data
+                missing_readings.give_readings, act, **scope, given=entered, shown=form["version"].data
             )
         except ValidationError as error:
             problems = tuple(
-                FieldError(one.where and f"work-{one.where}", one.sentence) for one in error.problems
+                FieldError(problem.where and f"work-{problem.where}", problem.sentence)
+                for problem in error.problems
             )
-        except StaleDataError as error:  # what was typed stays, and can be sent for the list as it is now
+        # Keep the input, so that it can be resubmitted against the current version.
+        except StaleDataError as error:
             problems = (FieldError("", error.sentence),)
             form["version"].raw_data, form["version"].data = None, version
         else:
             return _done(count, act, campaign_id, first)
-    onward = found.following and url_for(".readings", campaign_id=campaign_id, after=found.following)
+    next_url = missing.following and url_for(".readings", campaign_id=campaign_id, after=missing.following)
     hint = None if READINGS.is_installed() else READINGS.install_hint
     page = render_page(
         "readings",
         act,
         campaign_id,
-        found=found,
+        found=missing,
         form=form,
         problems=problems,
-        onward=onward,
+        onward=next_url,
         install_hint=hint,
     )
     return page, 422 if form.errors or problems else 200
 
 
 def _done(count: int, act: Actor, campaign_id: str, first: int) -> ResponseReturnValue:
-    """To what is still missing, with the way back."""
-    said = msg_plural("%(n)s work has a reading now.", "%(n)s works have a reading now.", count)
+    """Redirect to the remaining works, with an undo button."""
+    message = msg_plural("%(n)s work has a reading now.", "%(n)s works have a reading now.", count)
     view = db.read(service.works_list, act, **member_scope(act, campaign_id))
     undo = url_for(".undo", campaign_id=campaign_id)
-    there = {"campaign_id": campaign_id, "after": first or None}
-    return done_for_now(said, undo, {"version": str(view.version)}, ".readings", **there)
+    url_args = {"campaign_id": campaign_id, "after": first or None}
+    return done_for_now(message, undo, {"version": str(view.version)}, ".readings", **url_args)

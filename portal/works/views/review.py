@@ -1,4 +1,4 @@
-"""What members have submitted: looked at, accepted, returned."""
+"""Pages for reviewing, accepting and returning submissions."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from portal.works.forms import RemarkForm, ReturnForm
 from portal.works.views.base import bp, member_scope, render_page
 
 UNDER_REVIEW: Final = frozenset({service.ListState.submitted, service.ListState.accepted})
-"""States of a list in which staff can say something to its works."""
+"""The list states in which staff can remark on works."""
 
 
 @route(bp, "/campaigns/<campaign_id>/works/members/<member_id>", Permission.works_read)
 def staff(campaign_id: str, member_id: str) -> ResponseReturnValue:
-    """A member's submissions, for staff to accept or return (and for that member to look at)."""
+    """Show a member's submissions, for staff to accept or return and for that member to view."""
     return _review(campaign_id, member_id, ReturnForm())
 
 
@@ -41,14 +41,14 @@ def _review(
     problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
     act = current_actor()
-    here: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
-    view = db.read(service.works_list, act, **here)
-    history = db.read(service.history, act, **here)
-    wanted = request.args.get("submission") or (history[0].id if history else "")
-    chosen = next((one for one in history if one.id == wanted), None)
-    if wanted and chosen is None:
+    scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
+    view = db.read(service.works_list, act, **scope)
+    history = db.read(service.history, act, **scope)
+    requested_id = request.args.get("submission") or (history[0].id if history else "")
+    chosen = next((submission for submission in history if submission.id == requested_id), None)
+    if requested_id and chosen is None:
         raise NotFound
-    shown = _shown(act, here, chosen) if chosen is not None else {"table": listing(filters.WORKS)}
+    context = _shown(act, scope, chosen) if chosen is not None else {"table": listing(filters.WORKS)}
     names = db.read(lambda s, _a: members.member_names(s, [member_id]), act).get(member_id)
     page = render_page(
         "staff",
@@ -61,35 +61,35 @@ def _review(
         form=form,
         problems=problems,
         member_id=member_id,
-        **shown,
+        **context,
     )
     return page, status
 
 
-def _shown(act: Actor, here: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
-    """What a page needs to show one submission: its works, the remarks, what has changed."""
-    here = {**here, "submission_id": chosen.id}
-    remarks, earlier = db.read(service.remarks_at, act, **here)
-    answers = {one.place: one for one in earlier if one.place is not None}
+def _shown(act: Actor, scope: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
+    """Return the template context for one submission: its works, remarks and changes."""
+    scope = {**scope, "submission_id": chosen.id}
+    remarks, earlier = db.read(service.remarks_at, act, **scope)
+    answers = {previous.place: previous for previous in earlier if previous.place is not None}
     table = listing(filters.REMARKED if remarks or answers else filters.WORKS)
     only = sorted(remarks.keys() | answers.keys()) if table.wanted.of("remarks") else None
-    rows = db.read(service.submitted_page, act, **here, **filters.asked(table.wanted), only=only)
+    rows = db.read(service.submitted_page, act, **scope, **filters.asked(table.wanted), only=only)
     return {
         "table": table.of(Slice(rows.rows, rows.page, rows.pages, rows.found)),
         "rows": rows,
         "remarks": remarks,
         "answers": answers,
         "earlier": earlier,
-        "changes": db.read(service.changes, act, **here),
+        "changes": db.read(service.changes, act, **scope),
     }
 
 
 @route(bp, "/campaigns/<campaign_id>/works/rows/<int:number>/all", Permission.works_read)
 def own_work(campaign_id: str, number: int) -> ResponseReturnValue:
-    """One work of the acting member's own list, with all that is said of it."""
+    """Show all fields of a work in the acting member's own list."""
     act = current_actor()
-    one = db.read(service.get_row, act, **member_scope(act, campaign_id), number=number)
-    return render_page("work", act, campaign_id, one=one, chosen=None)
+    work = db.read(service.get_row, act, **member_scope(act, campaign_id), number=number)
+    return render_page("work", act, campaign_id, one=work, chosen=None)
 
 
 _WORK = "/campaigns/<campaign_id>/works/members/<member_id>/submissions/<submission_id>/works/<int:number>"
@@ -97,29 +97,29 @@ _WORK = "/campaigns/<campaign_id>/works/members/<member_id>/submissions/<submiss
 
 @route(bp, _WORK, Permission.works_read)
 def submitted_work(campaign_id: str, member_id: str, submission_id: str, number: int) -> ResponseReturnValue:
-    """One submitted work with all that is said of it, and what staff remark."""
-    here = {"campaign_id": campaign_id, "member_id": member_id}
-    return _work(here, submission_id, number)
+    """Show all fields of a submitted work, with the staff remark."""
+    scope = {"campaign_id": campaign_id, "member_id": member_id}
+    return _work(scope, submission_id, number)
 
 
 def _work(
-    here: dict[str, str], submission_id: str, number: int, problems: tuple[FieldError, ...] = ()
+    scope: dict[str, str], submission_id: str, number: int, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    act, which = current_actor(), {**here, "submission_id": submission_id}
-    one = db.read(service.submitted_work, act, **which, number=number)
-    remarks, earlier = db.read(service.remarks_at, act, **which)
-    history = db.read(service.history, act, **here)
+    act, submission_scope = current_actor(), {**scope, "submission_id": submission_id}
+    work = db.read(service.submitted_work, act, **submission_scope, number=number)
+    remarks, earlier = db.read(service.remarks_at, act, **submission_scope)
+    history = db.read(service.history, act, **scope)
     remark = remarks.get(number)
     page = render_page(
         "work",
         act,
-        here["campaign_id"],
-        one=one,
-        member_id=here["member_id"],
+        scope["campaign_id"],
+        one=work,
+        member_id=scope["member_id"],
         remark=remark,
         problems=problems,
         chosen=next(view for view in history if view.id == submission_id),
-        answer=next((was for was in earlier if was.place == number), None),
+        answer=next((previous for previous in earlier if previous.place == number), None),
         form=RemarkForm(data={"text": remark.text if remark else ""}),
         reviewed=history[0].id == submission_id and history[0].state in UNDER_REVIEW,
     )
@@ -128,17 +128,19 @@ def _work(
 
 @route(bp, f"{_WORK}/remark", Permission.works_return, methods=("POST",))
 def remark(campaign_id: str, member_id: str, submission_id: str, number: int) -> ResponseReturnValue:
-    """Say something to one work; the member reads it when the list is returned."""
-    here, text = {"campaign_id": campaign_id, "member_id": member_id}, request.form.get("text", "")
+    """Save a remark on a work. The member sees it when the list is returned."""
+    scope, text = {"campaign_id": campaign_id, "member_id": member_id}, request.form.get("text", "")
     try:
-        db.run(service.remark, current_actor(), **here, submission_id=submission_id, number=number, text=text)
+        db.run(
+            service.remark, current_actor(), **scope, submission_id=submission_id, number=number, text=text
+        )
     except ValidationError as error:
-        return _work(here, submission_id, number, error.problems)
+        return _work(scope, submission_id, number, error.problems)
     if text.strip():
         return flash_and_redirect(
-            msg("The remark is kept. The member reads it when you return the list."), ".staff", **here
+            msg("The remark is kept. The member reads it when you return the list."), ".staff", **scope
         )
-    return flash_and_redirect(msg("There is no remark at this work any more."), ".staff", **here)
+    return flash_and_redirect(msg("There is no remark at this work any more."), ".staff", **scope)
 
 
 @route(
@@ -148,21 +150,21 @@ def remark(campaign_id: str, member_id: str, submission_id: str, number: int) ->
     methods=("POST",),
 )
 def accept(campaign_id: str, member_id: str) -> ResponseReturnValue:
-    """Accept the submission that was on the screen."""
-    here = {"campaign_id": campaign_id, "member_id": member_id}
-    db.run(service.accept, current_actor(), **here, submission_id=request.form.get("submission", ""))
-    return flash_and_redirect(msg("The works list is accepted."), ".staff", **here)
+    """Accept the submission that the reviewer saw."""
+    scope = {"campaign_id": campaign_id, "member_id": member_id}
+    db.run(service.accept, current_actor(), **scope, submission_id=request.form.get("submission", ""))
+    return flash_and_redirect(msg("The works list is accepted."), ".staff", **scope)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/accept", Permission.works_accept, methods=("POST",))
 def accept_several(campaign_id: str) -> ResponseReturnValue:
-    """Accept the lists that were chosen, as they were on the screen."""
+    """Accept the selected submissions, in the versions that the reviewer saw."""
     db.read(campaigns.get, current_actor(), campaign_id)
     chosen = request.form.getlist("submission")
     number = db.run(service.accept_several, current_actor(), campaign_id=campaign_id, submission_ids=chosen)
-    sentence = msg_plural("%(n)s works list is accepted.", "%(n)s works lists are accepted.", number)
+    message = msg_plural("%(n)s works list is accepted.", "%(n)s works lists are accepted.", number)
     return flash_and_redirect(
-        sentence if number else msg("Choose at least one list."), ".show", campaign_id=campaign_id
+        message if number else msg("Choose at least one list."), ".show", campaign_id=campaign_id
     )
 
 
@@ -173,13 +175,15 @@ def accept_several(campaign_id: str) -> ResponseReturnValue:
     methods=("POST",),
 )
 def return_(campaign_id: str, member_id: str) -> ResponseReturnValue:
-    """Return the submission that was on the screen, with a reason or with remarks at its works."""
-    form, here = ReturnForm(), {"campaign_id": campaign_id, "member_id": member_id}
+    """Return the submission that the reviewer saw to its member, with a reason or remarks."""
+    form, scope = ReturnForm(), {"campaign_id": campaign_id, "member_id": member_id}
     if not form.validate_on_submit():
         return _review(campaign_id, member_id, form, 422)
     submission_id, reason = request.form.get("submission", ""), form.reason.data or ""
     try:
-        db.run(service.return_, current_actor(), **here, submission_id=submission_id, reason=reason)
+        db.run(service.return_, current_actor(), **scope, submission_id=submission_id, reason=reason)
     except ValidationError as error:
         return _review(campaign_id, member_id, form, 422, error.problems)
-    return flash_and_redirect(msg("The works list is returned; the member gets a message."), ".staff", **here)
+    return flash_and_redirect(
+        msg("The works list is returned; the member gets a message."), ".staff", **scope
+    )

@@ -1,4 +1,4 @@
-"""Files with works: given, looked at in the preview, read again in another way, confirmed."""
+"""Pages to upload a works file, preview it, read it again with other options, and confirm it."""
 
 from __future__ import annotations
 
@@ -41,18 +41,18 @@ ENCODINGS: Final = {
     "cp1252": "Windows-1252",
 }
 SHOWN: Final = 50
-"""Problems that the preview shows; a file has them all."""
+"""Number of errors shown in the preview. The error report has all of them."""
 EXAMPLES: Final = 3
-"""Values of each column that the preview shows."""
+"""Number of example values shown for each column in the preview."""
 TOP: Final = spreadsheet.TOP
 
 
-# --- giving a table -------------------------------------------------------------------------------
+# --- Upload ---
 
 
 @route(bp, "/campaigns/<campaign_id>/works/upload", Permission.works_upload, methods=("POST",))
 def upload(campaign_id: str) -> ResponseReturnValue:
-    """Read a file, a large one by the worker; the list stays as it is until the preview is confirmed."""
+    """Read an uploaded file, in the background if it is large. The list is unchanged until confirmed."""
     act, form = current_actor(), UploadForm()
     if not form.validate_on_submit():
         return list_page(act, campaign_id, form, status=422)
@@ -66,7 +66,7 @@ def upload(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/works/paste", Permission.works_upload, methods=("GET", "POST"))
 def paste(campaign_id: str) -> ResponseReturnValue:
-    """Take a table that was copied in a spreadsheet, as if it were a file."""
+    """Import a table pasted from a spreadsheet as if it were a file."""
     act, form = current_actor(), PasteForm()
     refused = None
     if form.validate_on_submit():
@@ -79,24 +79,24 @@ def paste(campaign_id: str) -> ResponseReturnValue:
 
 
 def _given(act: Actor, campaign_id: str, name: str, data: bytes) -> ResponseReturnValue:
-    """To the preview of what was read, or to where one sees the worker read it. Raises `ReadError`."""
-    here = member_scope(act, campaign_id)
-    # Asked first, so that nobody who may not upload makes us read a file; and read outside of a
-    # transaction, because that can take seconds.
-    db.read(lambda s, _a: campaigns.require_joined(s, **here), act)
+    """Read a file and redirect to its preview or its task's progress page. Raise `ReadError`."""
+    scope = member_scope(act, campaign_id)
+    # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
+    # transaction, because it can take seconds.
+    db.read(lambda s, _a: campaigns.require_joined(s, **scope), act)
     if not spreadsheet.is_small(data) and len(data) <= spreadsheet.MAX_BYTES:
-        given = passing().put(data)
-        return wait(db.run(tasks.ask_read, act, **here, file_name=name[:200], given=given))
-    known = db.read(service.remembered, act, member_id=here["member_id"])
-    result = spreadsheet.read(data, wanted=Wanted(remembered=known))
+        digest = passing().put(data)
+        return wait(db.run(tasks.ask_read, act, **scope, file_name=name[:200], given=digest))
+    saved_columns = db.read(service.remembered, act, member_id=scope["member_id"])
+    result = spreadsheet.read(data, wanted=Wanted(remembered=saved_columns))
     return _kept(act, campaign_id, name, data, result)
 
 
 def _kept(act: Actor, campaign_id: str, name: str, data: bytes, result: ReadResult) -> ResponseReturnValue:
-    """To the preview; what was read is compared with the list before anybody has to wait for it."""
-    here = member_scope(act, campaign_id)
-    compared = db.read(uploads.compare, act, **here, result=result)
-    db.run(service.keep_upload, act, **here, file_name=name, data=data, result=result, compared=compared)
+    """Save the upload and redirect to its preview. Compare first, so as not to block other writers."""
+    scope = member_scope(act, campaign_id)
+    compared = db.read(uploads.compare, act, **scope, result=result)
+    db.run(service.keep_upload, act, **scope, file_name=name, data=data, result=result, compared=compared)
     return _to_preview(campaign_id)
 
 
@@ -104,118 +104,128 @@ def _to_preview(campaign_id: str) -> ResponseReturnValue:
     return redirect(url_for("works.preview", campaign_id=campaign_id), 303)
 
 
-# --- the preview ----------------------------------------------------------------------------------
+# --- Preview ---
 
 
 @route(bp, "/campaigns/<campaign_id>/works/preview", Permission.works_upload)
 def preview(campaign_id: str) -> ResponseReturnValue:
-    """What confirming the file would do, and how it was read."""
+    """Show how the file was read and what confirming it would do."""
     return _preview(current_actor(), campaign_id)
 
 
 def _preview(act: Actor, campaign_id: str, problems: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
-    here = member_scope(act, campaign_id)
-    found = db.read(service.preview, act, **here, most=SHOWN)
+    scope = member_scope(act, campaign_id)
+    upload_preview = db.read(service.preview, act, **scope, most=SHOWN)
     page = render_page(
         "preview",
         act,
         campaign_id,
-        preview=found,
-        form=ConfirmForm(data={"shown": found.upload.id}),
-        list=db.read(service.works_list, act, **here),
+        preview=upload_preview,
+        form=ConfirmForm(data={"shown": upload_preview.upload.id}),
+        list=db.read(service.works_list, act, **scope),
         problems=problems,
         most_to_mend=spreadsheet.MAX_UNREAD,
-        **_choices(found),
+        **_choices(upload_preview),
     )
     return page, 422 if problems else 200
 
 
-def _choices(found: Preview) -> dict[str, Any]:
-    """What can be chosen of how the file is read, and what its columns begin with."""
-    below = found.top[found.mapping.row + 1 :]
-    encoding = found.how.encoding
+def _choices(upload_preview: Preview) -> dict[str, Any]:
+    """Return the choices for the import options, and example values for each column."""
+    below = upload_preview.top[upload_preview.mapping.row + 1 :]
+    encoding = upload_preview.how.encoding
     return {
-        "sheets": [(name, name) for name in found.sheets],
+        "sheets": [(name, name) for name in upload_preview.sheets],
         "encodings": list({encoding: encoding, **ENCODINGS}.items()),
         "separators": list(SEPARATORS.items()),
         "heads": [
             ("-1", msg("no row: there are none")),
             *(
                 (str(n), f"{n + 1}: " + " · ".join([cell for cell in row if cell][:3]))
-                for n, row in enumerate(found.top)
+                for n, row in enumerate(upload_preview.top)
             ),
         ],
         "held": [("", msg("not read")), *((column.value, COLUMN_WORDS[column]) for column in Column)],
-        "examples": [[row[n] for row in below if row[n]][:EXAMPLES] for n in range(len(found.mapping.names))],
+        "examples": [
+            [row[n] for row in below if row[n]][:EXAMPLES] for n in range(len(upload_preview.mapping.names))
+        ],
     }
 
 
 @route(bp, "/campaigns/<campaign_id>/works/read", Permission.works_upload, methods=("POST",))
 def read_again(campaign_id: str) -> ResponseReturnValue:
-    """Read the waiting file as the person says; what is said of columns is remembered for the next file."""
+    """Read the pending file with the user's options. Column choices are saved for the next file."""
     act, form = current_actor(), ConfirmForm()
-    here = member_scope(act, campaign_id)
-    found = db.read(service.preview, act, **here)
-    if not form.validate_on_submit() or form.shown.data != found.upload.id:
+    scope = member_scope(act, campaign_id)
+    upload_preview = db.read(service.preview, act, **scope)
+    if not form.validate_on_submit() or form.shown.data != upload_preview.upload.id:
         return _to_preview(campaign_id)
     try:
-        wanted = _wanted(found, request.form)
+        options = _wanted(upload_preview, request.form)
     except ValidationError as error:
         return _preview(act, campaign_id, error.problems)
-    said = {}
-    if wanted.columns is not None:
-        said = {name: wanted.columns[place] for place, name in enumerate(found.mapping.names) if name}
-    return _read(act, campaign_id, wanted, said)
+    column_choices = {}
+    if options.columns is not None:
+        column_choices = {
+            name: options.columns[position]
+            for position, name in enumerate(upload_preview.mapping.names)
+            if name
+        }
+    return _read(act, campaign_id, options, column_choices)
 
 
 def _read(
     act: Actor, campaign_id: str, wanted: Wanted, said: Mapping[str, Column | None]
 ) -> ResponseReturnValue:
-    """Read the file again; what was *said* of its columns is kept with that reading, or not at all."""
-    here = member_scope(act, campaign_id)
-    upload, data = db.read(service.file_of, act, **here)
+    """Read the file again. Save the column choices in the same transaction as the upload or task."""
+    scope = member_scope(act, campaign_id)
+    upload, data = db.read(service.file_of, act, **scope)
 
     def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **more: Any) -> Any:
-        service.remember(session, act, member_id=here["member_id"], said=said)
-        return use_case(session, act, **here, file_name=upload.file_name, **more)
+        service.remember(session, act, member_id=scope["member_id"], said=said)
+        return use_case(session, act, **scope, file_name=upload.file_name, **more)
 
     if data is None:
         return wait(db.run(with_columns, act, tasks.ask_read, given=upload.file_digest, wanted=wanted))
-    known = dict(db.read(service.remembered, act, member_id=here["member_id"]))
-    known |= {normalize_header(name): column for name, column in said.items() if normalize_header(name)}
+    saved_columns = dict(db.read(service.remembered, act, member_id=scope["member_id"]))
+    saved_columns |= {
+        normalize_header(name): column for name, column in said.items() if normalize_header(name)
+    }
     try:
-        result = spreadsheet.read(data, wanted=replace(wanted, remembered=known))
+        result = spreadsheet.read(data, wanted=replace(wanted, remembered=saved_columns))
     except ReadError as error:
         return _preview(act, campaign_id, (FieldError("", error.sentence),))
-    compared = db.read(uploads.compare, act, **here, result=result)
+    compared = db.read(uploads.compare, act, **scope, result=result)
     db.run(with_columns, act, service.keep_upload, data=data, result=result, compared=compared)
     return _to_preview(campaign_id)
 
 
-def _wanted(found: Preview, given: Mapping[str, str]) -> Wanted:
-    """How the file is to be read. Raises `ValidationError` where two columns are said to hold the same."""
-    how = ReadOptions(
-        *(given.get(name, getattr(found.how, name)) for name in ("encoding", "separator", "sheet"))
+def _wanted(upload_preview: Preview, given: Mapping[str, str]) -> Wanted:
+    """Parse the import options. Raise `ValidationError` if two columns map to the same field."""
+    read_options = ReadOptions(
+        *(given.get(name, getattr(upload_preview.how, name)) for name in ("encoding", "separator", "sheet"))
     )
-    head = int(given["head"]) if given.get("head") in _HEADS else found.mapping.row
-    if how != found.how or head != found.mapping.row:
-        return Wanted(how, head if how == found.how else None)  # the columns may be others now
+    header_row = int(given["head"]) if given.get("head") in _HEADS else upload_preview.mapping.row
+    if read_options != upload_preview.how or header_row != upload_preview.mapping.row:
+        return Wanted(
+            read_options, header_row if read_options == upload_preview.how else None
+        )  # The columns may have changed.
     columns: dict[int, Column | None] = {}
     problems = []
-    for place in range(len(found.mapping.names)):
-        holds = given.get(f"column-{place}", "")
+    for position in range(len(upload_preview.mapping.names)):
+        holds = given.get(f"column-{position}", "")
         column = Column(holds) if holds in set(Column) else None
         if column is not None and column in columns.values():
             problems.append(
                 FieldError(
-                    f"column-{place}",
+                    f"column-{position}",
                     msg("Two columns are said to hold “%(what)s”.", what=COLUMN_WORDS[column]),
                 )
             )
-        columns[place] = column
+        columns[position] = column
     if problems:
         raise ValidationError(problems)
-    return Wanted(how, head, columns)
+    return Wanted(read_options, header_row, columns)
 
 
 _HEADS: Final = frozenset(str(number) for number in range(-1, TOP))
@@ -223,39 +233,41 @@ _HEADS: Final = frozenset(str(number) for number in range(-1, TOP))
 
 @route(bp, "/campaigns/<campaign_id>/works/remarks", Permission.works_upload, methods=("GET", "POST"))
 def remarks(campaign_id: str) -> ResponseReturnValue:
-    """The same file with a column more, which says what is wrong in each row; a large one by the worker."""
+    """Download the file with an extra column of errors. A large file uses a background task."""
     act = current_actor()
-    here = member_scope(act, campaign_id)
+    scope = member_scope(act, campaign_id)
     if request.method == "POST":
-        return wait(db.run(tasks.ask_remarks, act, **here))
-    found = db.read(service.preview, act, **here)
-    _upload, data = db.read(service.file_of, act, **here)
+        return wait(db.run(tasks.ask_remarks, act, **scope))
+    upload_preview = db.read(service.preview, act, **scope)
+    _upload, data = db.read(service.file_of, act, **scope)
     if data is None:
         return _to_preview(campaign_id)
-    file = error_report.write(data, found.how, found.mapping.row, found.problems, language())
-    return download(file.data, file.mimetype, file.named(found.upload.file_name))
+    file = error_report.write(
+        data, upload_preview.how, upload_preview.mapping.row, upload_preview.problems, language()
+    )
+    return download(file.data, file.mimetype, file.named(upload_preview.upload.file_name))
 
 
-# --- confirming -----------------------------------------------------------------------------------
+# --- Confirming ---
 
 
 @route(bp, "/campaigns/<campaign_id>/works/confirm", Permission.works_upload, methods=("POST",))
 def confirm(campaign_id: str) -> ResponseReturnValue:
-    """Put the read works into the list, instead of what is there or besides; or throw the file away."""
+    """Replace the list with the uploaded works, add them to it, or discard the upload."""
     act, form = current_actor(), ConfirmForm()
-    here, what = member_scope(act, campaign_id), request.form.get("do", "")
-    if what == "discard":
-        db.run(service.discard_upload, act, **here)
+    scope, action = member_scope(act, campaign_id), request.form.get("do", "")
+    if action == "discard":
+        db.run(service.discard_upload, act, **scope)
         return flash_and_redirect(
             msg("The file is thrown away; your list is as it was."), ".show", campaign_id=campaign_id
         )
-    if not form.validate_on_submit() or what not in {"replace", "add"}:
+    if not form.validate_on_submit() or action not in {"replace", "add"}:
         return _to_preview(campaign_id)
-    shown, add = form.shown.data, what == "add"
-    if (errand_id := db.run(tasks.ask_confirm, act, **here, shown=shown, add=add)) is not None:
-        return wait(errand_id)
-    number = db.run(service.confirm_upload, act, **here, shown=shown, add=add)
-    sentence = msg_plural("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
+    upload_id, add = form.shown.data, action == "add"
+    if (task_id := db.run(tasks.ask_confirm, act, **scope, shown=upload_id, add=add)) is not None:
+        return wait(task_id)
+    number = db.run(service.confirm_upload, act, **scope, shown=upload_id, add=add)
+    message = msg_plural("%(n)s work is in your list now.", "%(n)s works are in your list now.", number)
     if add:
-        sentence = msg_plural("%(n)s work is new or changed.", "%(n)s works are new or changed.", number)
-    return done_undoably(sentence, act, campaign_id)
+        message = msg_plural("%(n)s work is new or changed.", "%(n)s works are new or changed.", number)
+    return done_undoably(message, act, campaign_id)
