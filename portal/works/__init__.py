@@ -1,1 +1,1 @@
-"""Works lists: what a member gives for a campaign, its submissions, and works that two members list."""
+"""Works lists: each member's works for a campaign, their submissions, and overlapping claims."""

@@ -1,4 +1,4 @@
-"""Who owns a work that several members list: what each says, what staff decided, what comes of it. Pure."""
+"""Rules that decide who owns a work listed by several members, from answers and staff rulings."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from portal.works.fields.work import Right, WorkRow
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What a member says of a title that another lists too: that it is its own as well (``ours``), or not.
+    """A member's answer about a work that another member also lists. ``ours`` means it claims it.
 
-    ``share`` is a part of 1, None where it is not said; no ``rights`` or ``territories`` mean all of them.
+    ``share`` is a fraction of 1, or None if unspecified. Empty ``rights`` or ``territories`` mean all.
     ``since`` and ``until`` are dates as in `portal.works.fields.work.WorkRow`.
     """
 
@@ -29,7 +29,7 @@ class Answer:
 
     @classmethod
     def of(cls, row: WorkRow) -> Self:
-        """What the member's list says already."""
+        """Build the answer implied by the member's list entry."""
         return cls(
             ours=True,
             share=row.share,
@@ -40,11 +40,11 @@ class Answer:
         )
 
     def as_json(self) -> dict[str, Any]:
-        """The answer as a JSON value; `from_json` gives it back."""
+        """Serialize the answer. `from_json` is the inverse."""
         return {
             "ours": self.ours,
             "share": None if self.share is None else str(self.share),
-            "rights": [one.value for one in self.rights],
+            "rights": [right.value for right in self.rights],
             "territories": list(self.territories),
             "since": self.since,
             "until": self.until,
@@ -52,11 +52,11 @@ class Answer:
 
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
-        """The answer of `as_json`."""
+        """Deserialize the output of `as_json`."""
         return cls(
             ours=value["ours"],
             share=None if value["share"] is None else Fraction(value["share"]),
-            rights=tuple(Right(one) for one in value["rights"]),
+            rights=tuple(Right(right) for right in value["rights"]),
             territories=tuple(value["territories"]),
             since=value["since"],
             until=value["until"],
@@ -68,7 +68,7 @@ NOT_OURS: Final = Answer(ours=False)
 
 @dataclass(frozen=True, slots=True)
 class Ruling:
-    """What staff decided: the ``owners``, ``among`` all who claimed the work then."""
+    """A staff decision: the ``owners``, chosen ``among`` the members claiming the work at the time."""
 
     owners: frozenset[str]
     among: frozenset[str]
@@ -76,9 +76,9 @@ class Ruling:
 
 @dataclass(frozen=True, slots=True)
 class Excess:
-    """Where the shares given add up to more than 100 %: in each of these rights, in each of these places.
+    """Rights and territories in every combination of which the declared shares exceed 100%.
 
-    ``territories`` is the whole world alone, or codes of countries.
+    ``territories`` holds either country codes or only the code for the whole world.
     """
 
     rights: tuple[Right, ...]
@@ -86,7 +86,7 @@ class Excess:
 
 
 class State(StrEnum):
-    """How a work that several list stands. The last three are settled."""
+    """The state of a work that several members list. The last three states are settled."""
 
     waits = "waits"
     excess = "excess"
@@ -97,7 +97,10 @@ class State(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """What comes of all that was said. ``owners`` are under whom the work is listed: none until settled."""
+    """The result of all answers and rulings.
+
+    ``owners`` are the members under which the work is listed. It is empty until the claim is settled.
+    """
 
     state: State
     owners: frozenset[str] = frozenset()
@@ -106,24 +109,27 @@ class Finding:
 
     @property
     def settled(self) -> bool:
-        """Whether nobody has to say or decide anything."""
+        """Whether no further answer or ruling is needed."""
         return self.state not in {State.waits, State.excess}
 
 
 def find(answers: Mapping[str, Answer | None], ruling: Ruling | None = None) -> Finding:
-    """How a work stands whose listing members said *answers* (by member id; None: nothing yet).
+    """Resolve a claim from the *answers* of the members that list the work, and any staff *ruling*.
 
-    Whoever says that the work is not its own is asked no more and owns nothing, whatever staff decided. The
-    ruling holds among those who claimed the work when it was made; somebody who came later was not heard.
+    *answers* is keyed by member ID, with None for no answer yet. A member that disclaims the work is not
+    asked again and owns nothing, whatever staff decided. A ruling applies only if every current claimant was
+    among the claimants when it was made, since a later one has not been heard.
     """
-    claiming = frozenset(one for one, answer in answers.items() if answer is None or answer.ours)
+    claiming = frozenset(member_id for member_id, answer in answers.items() if answer is None or answer.ours)
     if ruling is not None and claiming <= ruling.among and (owners := ruling.owners & claiming):
         return Finding(_owned(owners), owners, ruled=True)
     if len(claiming) < 2:
         return Finding(_owned(claiming), claiming)
-    given = [answer for one, answer in answers.items() if one in claiming and answer is not None]
-    excess = too_much(given)
-    if len(given) < len(claiming):
+    claimant_answers = [
+        answer for member_id, answer in answers.items() if member_id in claiming and answer is not None
+    ]
+    excess = too_much(claimant_answers)
+    if len(claimant_answers) < len(claiming):
         return Finding(State.waits, excess=excess)
     return Finding(State.excess, excess=excess) if excess else Finding(State.joint, claiming)
 
@@ -132,60 +138,61 @@ def _owned(owners: frozenset[str]) -> State:
     return (State.nobodys, State.single)[len(owners)] if len(owners) < 2 else State.joint
 
 
-# --- shares ---------------------------------------------------------------------------------------
+# --- Shares ---
 
 
 def too_much(answers: Iterable[Answer], part: Answer | None = None) -> tuple[Excess, ...]:
-    """For which rights and where the shares add up to more than 100 % at some time; exact.
+    """Return the rights and territories whose shares exceed 100% at any time, in exact arithmetic.
 
-    A share that is not said adds nothing. With *part*, which is one of the *answers*, only as far as that one
-    adds to it.
+    An unspecified share counts as zero. If *part* (one of *answers*) is given, return only the excesses to
+    which it contributes.
     """
-    given = [one for one in answers if one.ours and one.share is not None]
+    with_shares = [answer for answer in answers if answer.ours and answer.share is not None]
     everywhere = part is None or _reaches(part, WORLD)
-    named = {code for one in given for code in one.territories}
+    named = {code for answer in with_shares for code in answer.territories}
     if part is not None and not everywhere:
         named &= set(part.territories)
-    found: dict[tuple[str, ...], list[Right]] = {}
+    rights_by_places: dict[tuple[str, ...], list[Right]] = {}
     for right in Right:
-        having = [one for one in given if not one.rights or right in one.rights]
-        if part is not None and part not in having:
+        holders = [answer for answer in with_shares if not answer.rights or right in answer.rights]
+        if part is not None and part not in holders:
             continue
-        # Nobody can say "all but one country": what is too much for the rest of the world is so everywhere.
-        places: tuple[str, ...] = (WORLD,) if everywhere and _beyond(having, WORLD, part) else ()
-        places = places or tuple(code for code in sorted(named) if _beyond(having, code, part))
+        # "All but one country" cannot be expressed, so an excess in the rest of the world is an excess
+        # everywhere.
+        places: tuple[str, ...] = (WORLD,) if everywhere and _beyond(holders, WORLD, part) else ()
+        places = places or tuple(code for code in sorted(named) if _beyond(holders, code, part))
         if places:
-            found.setdefault(places, []).append(right)
-    return tuple(Excess(tuple(rights), places) for places, rights in found.items())
+            rights_by_places.setdefault(places, []).append(right)
+    return tuple(Excess(tuple(rights), places) for places, rights in rights_by_places.items())
 
 
-def _beyond(having: list[Answer], place: str, part: Answer | None) -> bool:
-    """Whether the shares of those who have a right there exceed 1 on a day (on which *part* has it too).
+def _beyond(holders: list[Answer], territory: str, part: Answer | None) -> bool:
+    """Return True if the shares in a territory exceed 1 on any day (within *part*'s term, if given).
 
-    It is enough to look at the first days of all terms.
+    It is sufficient to check the first day of each term.
     """
-    there = [one for one in having if _reaches(one, place)]
+    applicable = [answer for answer in holders if _reaches(answer, territory)]
     return any(
-        sum((one.share or 0 for one in there if _holds(one, first)), Fraction(0)) > 1
-        for first in {one.since for one in there}
+        sum((answer.share or 0 for answer in applicable if _holds(answer, first)), Fraction(0)) > 1
+        for first in {answer.since for answer in applicable}
         if part is None or _holds(part, first)
     )
 
 
-def _reaches(one: Answer, place: str) -> bool:
-    return not one.territories or not {WORLD, place}.isdisjoint(one.territories)
+def _reaches(answer: Answer, territory: str) -> bool:
+    return not answer.territories or not {WORLD, territory}.isdisjoint(answer.territories)
 
 
-def _holds(one: Answer, day: str) -> bool:
-    """Dates may be years or months only; the last day of a term is then the last of its year or month."""
-    return one.since <= day and (not one.until or day[: len(one.until)] <= one.until)
+def _holds(answer: Answer, day: str) -> bool:
+    """Return True if the term includes *day*. A partial end date runs to the end of its year or month."""
+    return answer.since <= day and (not answer.until or day[: len(answer.until)] <= answer.until)
 
 
-# --- what one of them gets to see -----------------------------------------------------------------
+# --- What a member sees ---
 
 
 class MemberClaimStatus(StrEnum):
-    """How a work stands for one member that lists it."""
+    """The state of a claim as shown to one member that lists the work."""
 
     asked = "asked"
     waits = "waits"
@@ -197,10 +204,11 @@ class MemberClaimStatus(StrEnum):
 
 
 def seen_by(member_id: str, answers: Mapping[str, Answer | None], finding: Finding) -> MemberClaimStatus:
-    """What a member is told: how its title stands.
+    """Return the status of a claim as one member may see it.
 
-    It is never told who else lists the title, how many, or what they said. That the shares are too much is
-    said to those whose own part they exceed; for which rights and where, would tell what the others claim.
+    A member never learns who else lists the work, how many do, or what they answered. An excess is reported
+    only to members that contribute to it, and without the rights and territories, which would reveal the
+    other claims.
     """
     answer = answers[member_id]
     if answer is not None and not answer.ours:
@@ -214,7 +222,7 @@ def seen_by(member_id: str, answers: Mapping[str, Answer | None], finding: Findi
     if answer is None:
         return MemberClaimStatus.asked
     if finding.state is State.excess:
-        said = [one for one in answers.values() if one is not None]
-        if too_much(said, answer):
+        answered = [other for other in answers.values() if other is not None]
+        if too_much(answered, answer):
             return MemberClaimStatus.excess
     return MemberClaimStatus.waits

@@ -1,4 +1,4 @@
-"""What other rooms and pages get to see of works lists: frozen values, never rows."""
+"""Immutable data transfer objects for works lists, uploads, submissions and claims."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from portal.works.models import ListState
 
 @dataclass(frozen=True)
 class SubmissionView:
-    """A submission. ``state`` is submitted, accepted or returned for the latest; ``count`` its rows."""
+    """A submission of ``count`` rows. For the latest, ``state`` is submitted, accepted or returned."""
 
     id: str
     campaign_id: str
@@ -31,9 +31,10 @@ class SubmissionView:
 
 @dataclass(frozen=True)
 class UploadView:
-    """A file that was read and is not confirmed yet. ``rows`` are the good ones, ``left_out`` the others.
+    """An upload awaiting confirmation. ``rows`` counts the valid rows and ``left_out`` the others.
 
-    ``id`` is of this reading: the same file read in another way has another. A long one is the worker's.
+    ``id`` identifies this parse: reading the same file with other options gives a new one. ``is_long`` means
+    that a background task reads the file.
     """
 
     id: str
@@ -48,11 +49,12 @@ class UploadView:
 
 @dataclass(frozen=True)
 class Preview:
-    """What confirming an upload would do: ``sample`` are its first rows.
+    """What confirming an upload would do.
 
-    Of its rows ``new`` are not in the list, ``changed`` are and say something else; ``gone`` works of the
-    list are not in the file. ``top`` are the first rows of the file as they stand, ``mapping`` what its
-    columns hold. ``moved``: the list has changed since the file was compared with it.
+    ``sample`` holds the first parsed rows, ``top`` the first raw rows of the file, and ``mapping`` its
+    columns. ``new`` counts the rows that are not in the list, ``changed`` those that differ from it, and
+    ``gone`` the listed works that are missing from the file. ``moved`` means that the list has changed since
+    the comparison.
     """
 
     upload: UploadView
@@ -72,9 +74,9 @@ class Preview:
 
 @dataclass(frozen=True)
 class ToMend:
-    """A row of a file that waits to be mended: its texts by column, and what is wrong with them.
+    """An imported row that must be fixed: its raw cells and their errors.
 
-    ``target`` is the work of the draft with the same code of the member's own, which it says anew.
+    ``target`` is the draft's work with the same member-assigned code, which this row will replace.
     """
 
     number: int
@@ -86,9 +88,9 @@ class ToMend:
 
 @dataclass(frozen=True)
 class ListView:
-    """A member's list for a campaign. Before anything was put into it, version and count are 0.
+    """A member's list for a campaign. ``version`` and ``count`` are 0 until something is added.
 
-    ``undoable``: its last change can still be undone. ``to_mend`` rows of files wait to be mended.
+    ``undoable`` is whether the last change can still be undone. ``to_mend`` counts the invalid rows.
     """
 
     campaign_id: str
@@ -106,13 +108,13 @@ class ListView:
 
     @property
     def open(self) -> bool:
-        """Whether rows can be changed now."""
+        """Whether the list can be edited."""
         return self.state in {ListState.draft, ListState.returned}
 
 
 @dataclass(frozen=True)
 class NumberedRow:
-    """A row with its number in the list."""
+    """A work with its row number in the list."""
 
     number: int
     row: WorkRow
@@ -120,7 +122,7 @@ class NumberedRow:
 
 @dataclass(frozen=True)
 class RowsPage:
-    """A page of rows (pages from 1); ``found`` is how many match, over all pages."""
+    """One page of rows. ``page`` is one-based, and ``found`` counts the matches on all pages."""
 
     rows: tuple[NumberedRow, ...]
     page: int
@@ -130,10 +132,10 @@ class RowsPage:
 
 @dataclass(frozen=True)
 class Claim:
-    """A work that stands in the lists of several members; for staff, members get `OwnClaim`.
+    """A work that several members list, as staff see it. Members get `OwnClaim`.
 
-    By member id: ``rows`` (the first of each), ``found_by`` (the keys of all its rows) and ``answers`` (None
-    where nothing was said yet). ``reason`` is staff's, where their decision holds.
+    ``rows`` (each member's first row), ``found_by`` (the fingerprints of all its rows) and ``answers`` (None
+    if unanswered) are keyed by member ID. ``reason`` is the reason for the staff ruling, if one applies.
     """
 
     key: str
@@ -145,26 +147,28 @@ class Claim:
 
     @property
     def settled(self) -> bool:
-        """Whether nobody has to say or decide anything."""
+        """Whether no further answer or ruling is needed."""
         return self.finding.settled
 
     @property
     def claiming(self) -> frozenset[str]:
-        """Who does not say that the work is not its own."""
-        return frozenset(one for one, answer in self.answers.items() if answer is None or answer.ours)
+        """The IDs of the members that have not disclaimed the work."""
+        return frozenset(
+            member_id for member_id, answer in self.answers.items() if answer is None or answer.ours
+        )
 
     @property
     def digest(self) -> str:
-        """What somebody who decides has seen: who lists it, and what they say."""
-        said = {one: answer and answer.as_json() for one, answer in self.answers.items()}
-        return digest_of(said)
+        """A digest of who lists the work and their answers, used to detect a stale ruling."""
+        answers = {member_id: answer and answer.as_json() for member_id, answer in self.answers.items()}
+        return digest_of(answers)
 
 
 @dataclass(frozen=True)
 class OwnClaim:
-    """The same as one member sees it: its own row, never who else lists it or what they say.
+    """A claim as one member sees it: its own row, never the other members or their answers.
 
-    ``ruled``: the association has decided how it is owned.
+    ``ruled`` means that the association has decided the ownership.
     """
 
     key: str
@@ -175,16 +179,17 @@ class OwnClaim:
 
     @property
     def asked(self) -> bool:
-        """Whether something is asked of the member."""
+        """Whether the member needs to act."""
         return self.stands in {MemberClaimStatus.asked, MemberClaimStatus.excess}
 
 
 @dataclass(frozen=True)
 class ScheduleRow:
-    """One work of a letter's schedule, once, under all its owners (member ids, in the order asked for).
+    """One work in a letter's schedule, listed once under all its owners.
 
-    ``titles`` by language where known; ``identifiers`` in their usual written form, with the scheme's
-    name; ``consent`` is the narrowest of its owners'.
+    ``owners`` are member IDs in the requested order. ``titles`` holds the known titles by language, and
+    ``identifiers`` are in canonical form with the scheme's name. ``consent`` is the narrowest among the
+    owners.
     """
 
     owners: tuple[str, ...]

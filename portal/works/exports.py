@@ -1,7 +1,7 @@
-"""Works lists to take along: which files there are, what is in them, and who may have them.
+"""Export works lists: the file formats, their content, and access checks.
 
-A small one is written at once, a large one by the worker as an errand. The rows are a member's own draft,
-or a submission of it, which staff may have too; no file has works of two members.
+A small export is written during the request, a large one by a background task. The source is the member's own
+draft or one of its submissions; staff can export submissions too. No file contains the works of two members.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ EXPORT: Final = "works.export"
 
 @dataclass(frozen=True)
 class Format:
-    """A kind of file: its name for people, what it is for, and how it is sent."""
+    """An export format: its display name, purpose, file name suffix and MIME type."""
 
     name: str
     use: LazyMessage
@@ -74,7 +74,7 @@ FORMATS: Final[Mapping[str, Format]] = {
 
 @dataclass(frozen=True)
 class Offered:
-    """What there is to take along: works, those with a reservation, and of these those with an address."""
+    """The number of works, of those with mining reserved, and of the reserved ones that have a URL."""
 
     count: int
     reserved: int
@@ -82,39 +82,41 @@ class Offered:
 
     @property
     def is_large(self) -> bool:
-        """Whether a file of it is made by the worker."""
+        """Whether the export needs a background task."""
         return self.count > spreadsheet.SMALL_ROWS
 
 
 @dataclass(frozen=True)
 class Content:
-    """What a file is written from: the works, and who lists them."""
+    """The input of an export: the works and the member that lists them."""
 
     rows: WorkColumns
     holder: tdmrep.Holder
 
 
-# --- what there is --------------------------------------------------------------------------------
+# --- Queries ---
 
 
 def offered(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None
 ) -> Offered:
-    """How many works the files would have. Raises `NotFound` for another's list."""
-    here: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
+    """Count the works that an export would contain. Raise `NotFound` for another member's list."""
+    scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
     table: type[models.Work | models.SubmittedWork]
     if submission_id is None:
         lists.require_own(session, act, Permission.works_read, campaign_id, member_id)
-        found = lists.find_list(session, campaign_id, member_id)
-        list_id = found.id if found else ""
+        draft_list = lists.find_list(session, campaign_id, member_id)
+        list_id = draft_list.id if draft_list else ""
         table, owner, count = models.Work, models.Work.list_id == list_id, lists.count_rows(session, list_id)
     else:
-        counts = {one.id: one.count for one in submissions.history(session, act, **here)}
+        counts = {
+            submission.id: submission.count for submission in submissions.history(session, act, **scope)
+        }
         if submission_id not in counts:
             raise NotFound
         table, owner = models.SubmittedWork, models.SubmittedWork.submission_id == submission_id
         count = counts[submission_id]
-    # Canonical JSON says it in one way, and a text inside it has its quotation marks escaped.
+    # A substring match is safe: canonical JSON has one spelling, and quotes inside strings are escaped.
     reserved = sa.type_coerce(table.details, sa.Text).contains('"reserved":true', autoescape=True)
     query = sa.select(sa.func.count(), sa.func.count(sa.func.nullif(table.url, ""))).where(owner, reserved)
     return Offered(count, *session.execute(query).one())
@@ -123,29 +125,32 @@ def offered(
 def content(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
 ) -> Content:
-    """What a file of this kind is written from, read with the rights of *act*."""
+    """Load the content of an export in format *kind*, with the permissions of *act*."""
     require_format(kind)
-    here: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
+    scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
     if submission_id is None:
-        rows = lists.all_rows(session, act, **here)
+        rows = lists.all_rows(session, act, **scope)
     else:
-        rows = submissions.submitted_rows(session, act, **here, submission_id=submission_id)
+        rows = submissions.submitted_rows(session, act, **scope, submission_id=submission_id)
     member = members.members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
     return Content(rows, tdmrep.Holder(name, member.contact_email))
 
 
 def require_format(kind: str) -> None:
-    """Raise `NotFound` for a kind of file there is not."""
+    """Raise `NotFound` if *kind* is not an export format."""
     if kind not in FORMATS:
         raise NotFound
 
 
-# --- writing --------------------------------------------------------------------------------------
+# --- Writing ---
 
 
 def written(given: Content, kind: str, language: str, told: spreadsheet.Told = spreadsheet.silent) -> bytes:
-    """A file of this kind (a key of `FORMATS`). Raises `Conflict` where nothing would be in it."""
+    """Write a file in format *kind*, a key of `EXPORT_FORMATS`.
+
+    Raise `Conflict` if a TDMRep archive would be empty.
+    """
     if kind == "json":
         return write_json(given.rows)
     if kind == "tdmrep":
@@ -155,48 +160,54 @@ def written(given: Content, kind: str, language: str, told: spreadsheet.Told = s
 
 
 def write_json(rows: WorkColumns) -> bytes:
-    """The works as JSON, UTF-8: ``{"format": "rensho/works/1", "count": …, "digest": …, "rows": […]}``.
+    """Write the works as UTF-8 JSON.
 
-    Each row is `WorkRow.as_json`. The digest is ``sha256:`` and the SHA-256 of the RFC 8785 form of an
-    object with nothing but this ``format`` and these ``rows``; for a submission it is the one that its page,
-    the sign-off and the log name. That of a draft is another as long as works do not say where they may be
-    listed: submitting spells it out.
+    The structure is ``{"format": "rensho/works/1", "count": …, "digest": …, "rows": […]}``, and each row is
+    `WorkRow.as_json`. The digest is ``sha256:`` plus the SHA-256 of the RFC 8785 form of an object containing
+    only ``format`` and ``rows``.
+
+    A submission's digest is the one shown on its page, in the sign-off and in the log. A draft's digest
+    differs from it if any work has no consent of its own, because submitting fills in the default.
     """
-    head = f'{{"format":"{submissions.FORMAT}","count":{len(rows)},"digest":"{submissions.rows_digest(rows)}"'
+    header = (
+        f'{{"format":"{submissions.FORMAT}","count":{len(rows)},"digest":"{submissions.rows_digest(rows)}"'
+    )
     lines = ",\n".join(json_rows(columns_of(rows)))
-    return f'{head},"rows":[\n{lines}\n]}}\n'.encode()
+    return f'{header},"rows":[\n{lines}\n]}}\n'.encode()
 
 
-def _write_reservations(given: Content, language: str) -> bytes:
-    fields = given.rows.fields
-    addresses = [url for url, is_so in zip(fields["url"], fields["reserved"], strict=True) if is_so and url]
+def _write_reservations(export: Content, language: str) -> bytes:
+    fields = export.rows.fields
+    addresses = [
+        url for url, is_reserved in zip(fields["url"], fields["reserved"], strict=True) if is_reserved and url
+    ]
     if not tdmrep.sites(addresses):
         raise Conflict(
             msg("No work of this list has both a web address and a reservation of text and data mining.")
         )
-    return tdmrep.archive(addresses, given.holder, language)
+    return tdmrep.archive(addresses, export.holder, language)
 
 
 def file_name(submission_id: str | None, kind: str) -> str:
-    """The file's name: nothing in it was typed by anybody."""
-    of = "" if submission_id is None else f"-{submission_id[-6:]}"
-    return f"works{of}{FORMATS[kind].ending}"
+    """Return the export's file name, which contains no user input."""
+    suffix = "" if submission_id is None else f"-{submission_id[-6:]}"
+    return f"works{suffix}{FORMATS[kind].ending}"
 
 
-# --- by the worker --------------------------------------------------------------------------------
+# --- Background task ---
 
 
 def ask_export(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, submission_id: str | None, kind: str
 ) -> str:
-    """Have the member's draft, or a submission of it, written as a file of this kind; the errand's id."""
+    """Enqueue an export of the member's draft or of a submission, and return the task ID."""
     require_format(kind)
-    here: dict[str, Any] = {
+    scope: dict[str, Any] = {
         "campaign_id": campaign_id,
         "member_id": member_id,
         "submission_id": submission_id,
     }
-    offered(session, act, **here)  # raises where it is not theirs to have
+    offered(session, act, **scope)  # Raises if the actor has no access.
     back = f"/campaigns/{campaign_id}/works"
     if submission_id is not None:
         back += f"/members/{member_id}?submission={submission_id}"
@@ -207,24 +218,24 @@ def ask_export(
         key=f"{EXPORT}:{submission_id or f'{campaign_id}:{member_id}'}:{kind}:{act.language}",
         title=msg("Works list as a file (%(kind)s)", kind=FORMATS[kind].name),
         steps=(Step(msg("Fetch the works"), 1), Step(msg("Write the file"), 3, Unit.rows)),
-        payload={**here, "kind": kind},
+        payload={**scope, "kind": kind},
         onward=NextLink(back, msg("Back to the works")),
     )
 
 
 def exporter(files: Files) -> Work:
-    """Writes the file as whoever asked may have it at that time."""
+    """Return the export task handler. It checks the user's access again when it runs."""
 
     def export(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
-        given = db.read(content, act, **payload)
+        export_content = db.read(content, act, **payload)
         progress.step(1)
-        kind, count = payload["kind"], len(given.rows)
-        data = written(given, kind, act.language, progress)
+        kind, count = payload["kind"], len(export_content.rows)
+        data = written(export_content, kind, act.language, progress)
         progress(count, count)
         name = file_name(payload["submission_id"], kind)
         file = File(files.put(data), name, FORMATS[kind].mimetype, len(data))
-        said = msg_plural("The file has %(n)s work.", "The file has %(n)s works.", count)
-        return TaskResult(lambda _session, _act: said, file)
+        message = msg_plural("The file has %(n)s work.", "The file has %(n)s works.", count)
+        return TaskResult(lambda _session, _act: message, file)
 
     return export

@@ -1,4 +1,4 @@
-"""Lists of works, and of the members' lists, as pages show them: columns and filters. Pure."""
+"""Columns, filters and sorting for the tables of works and of members' lists."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ WORKS: Final = Spec(
 REMARKED: Final = replace(
     WORKS, choices=(*WORKS.choices, Choice("remarks", msg("Remarks"), (("with", msg("With remarks")),)))
 )
-"""The same where some of the works have remarks."""
+"""The works table with an extra filter, used when some works have remarks."""
 LISTS: Final = Spec(
     columns=(
         Column("name", msg("Member")),
@@ -67,7 +67,7 @@ LISTS: Final = Spec(
 
 @dataclass(frozen=True)
 class MemberList:
-    """A member that takes part, and what it has submitted."""
+    """A participating member and its latest submission."""
 
     member_id: str
     names: Mapping[str, str]
@@ -78,12 +78,12 @@ class MemberList:
 
     @property
     def state(self) -> str:
-        """``none``, or how far the submission is."""
+        """The submission's state, or ``none``."""
         return self.submission.state.value if self.submission else "none"
 
 
 def asked(wanted: TableQuery) -> dict[str, Any]:
-    """What the queries of works take."""
+    """Convert a table query to keyword arguments for the functions that page through works."""
     return {
         "search": wanted.text,
         "kind": wanted.of("kind"),
@@ -94,22 +94,22 @@ def asked(wanted: TableQuery) -> dict[str, Any]:
 
 
 def shown(wanted: TableQuery, lists: Sequence[MemberList], language: str) -> Slice[MemberList]:
-    """The page of members' lists that is asked for; names as a reader of *language* expects."""
+    """Filter, sort and paginate the members' lists, collating names for *language*."""
     words = normalization.asked(wanted.text) or ((),)
-    found = [
-        one
-        for one in ordered(lists, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
-        if wanted.of("state") in {"", one.state}
+    matches = [
+        entry
+        for entry in ordered(lists, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
+        if wanted.of("state") in {"", entry.state}
         and (
             not wanted.text
-            or normalization.contains(normalization.kept((*one.names.values(), one.reading)), words)
+            or normalization.contains(normalization.kept((*entry.names.values(), entry.reading)), words)
         )
     ]
-    place = {one.member_id: number for number, one in enumerate(found)}
+    name_order = {entry.member_id: number for number, entry in enumerate(matches)}
     keys: dict[str, Callable[[MemberList], Any]] = {
-        "name": lambda one: place[one.member_id],
-        "state": lambda one: _FAR[one.submission.state] if one.submission else -1,
-        "works": lambda one: one.submission.count if one.submission else None,
-        "submitted": lambda one: one.submission.submitted_at if one.submission else None,
+        "name": lambda entry: name_order[entry.member_id],
+        "state": lambda entry: _FAR[entry.submission.state] if entry.submission else -1,
+        "works": lambda entry: entry.submission.count if entry.submission else None,
+        "submitted": lambda entry: entry.submission.submitted_at if entry.submission else None,
     }
-    return arranged(LISTS, wanted, found, keys)
+    return arranged(LISTS, wanted, matches, keys)

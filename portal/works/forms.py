@@ -1,4 +1,4 @@
-"""The forms of the works room."""
+"""Forms for uploading, editing, submitting and reviewing works, and for claims."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ from portal.works.formats.spreadsheet import harmless
 
 
 class UploadForm(Form):
-    """A file with works."""
+    """The form for uploading a file of works."""
 
     file = FileField(_l("File"), validators=[FileRequired(_l("Choose a file."))])
 
 
 class PasteForm(Form):
-    """A table that was copied in a spreadsheet."""
+    """The form for pasting a table copied from a spreadsheet."""
 
     table = TextAreaField(
         _l("Your table"), validators=[InputRequired(_l("Paste your table here.")), Length(max=1_000_000)]
@@ -56,13 +56,13 @@ class PasteForm(Form):
 
 
 class ConfirmForm(Form):
-    """What to do with the file that was read; ``shown`` is that reading's id."""
+    """The form for confirming an upload. ``shown`` is the ID of the previewed upload."""
 
     shown = HiddenField(validators=[InputRequired()])
 
 
 class RowForm(Form):
-    """One work. ``version`` is the list's on the screen."""
+    """The form for one work. ``version`` is the list version that the user saw."""
 
     version = IntegerField(widget=HiddenInput(), validators=[InputRequired()])
     title = StringField(
@@ -94,45 +94,46 @@ class RowForm(Form):
     reservation = StringField(_l("Reserved where"), validators=[Optional(), Length(max=500)])
 
     def prepare(self) -> RowForm:
-        """Fill in the choices, in the page's language."""
-        now = language()
+        """Populate the choices in the current language."""
+        locale = language()
         self.role.choices = [
             ("", _l("Not said")),
-            *((one.value, w.render(now)) for one, w in ROLE_WORDS.items()),
+            *((role.value, label.render(locale)) for role, label in ROLE_WORDS.items()),
         ]
-        self.rights.choices = [(one.value, word.render(now)) for one, word in RIGHT_WORDS.items()]
+        self.rights.choices = [(right.value, label.render(locale)) for right, label in RIGHT_WORDS.items()]
         self.reserved.choices = [("", _l("Not said")), ("yes", _l("Yes")), ("no", _l("No"))]
-        self.kind.choices = [(kind.value, word.render(now)) for kind, word in KIND_WORDS.items()]
+        self.kind.choices = [(kind.value, label.render(locale)) for kind, label in KIND_WORDS.items()]
         default = [("", _l("As chosen when the list is submitted"))]
-        listing = [(one.value, word.render(now)) for one, word in LISTING_WORDS.items()]
+        listing = [(consent.value, label.render(locale)) for consent, label in LISTING_WORDS.items()]
         self.consent.choices = [*default, *listing]
         return self
 
     def apart(self, suffix: str) -> None:
-        """Give every field an id of its own, for a page that shows the form more than once."""
+        """Append *suffix* to each field's ID, so that a page can show the form more than once."""
         for field in self:
             field.id += suffix
             field.label.field_id = field.id
 
     def suggestion(self) -> str | None:
-        """What to say beside a reading that is missing: how the title is probably read."""
+        """Return a hint with the suggested reading if the reading is missing, otherwise None."""
         if self.reading.data:
             return None
         titles = (self.title.data or "", self.title_ja.data or "")
-        found = next((one for one in titles if readings.is_japanese(one)), "")
-        reading = readings.suggest(found)
+        japanese_title = next((title for title in titles if readings.is_japanese(title)), "")
+        reading = readings.suggest(japanese_title)
         return _("Probably %(reading)s. Look whether that is right.", reading=reading) if reading else None
 
     def cells(self) -> dict[Column, str]:
-        """The row as texts, as they would stand in a file."""
-        given = {column: self[column.value].data or "" for column in Column if column.value in self}
+        """Return the values as cell texts, as they would appear in a file."""
+        values = {column: self[column.value].data or "" for column in Column if column.value in self}
         return {
-            column: harmless(one if isinstance(one, str) else "|".join(one)) for column, one in given.items()
+            column: harmless(value if isinstance(value, str) else "|".join(value))
+            for column, value in values.items()
         }
 
     @staticmethod
     def of(row: WorkRow) -> dict[str, str | list[str]]:
-        """What the form shows for *row*."""
+        """Return the initial form data for *row*."""
         return {
             "title": row.title,
             "reading": row.reading,
@@ -142,7 +143,7 @@ class RowForm(Form):
             "kind": row.kind.value,
             "published": row.published,
             "territories": written(row.territories),
-            "identifiers": "\n".join(str(one) for one in row.identifiers),
+            "identifiers": "\n".join(str(identifier) for identifier in row.identifiers),
             "co_owners": "\n".join(in_cell(row.co_owners)),
             "url": row.url,
             "code": row.code,
@@ -150,7 +151,7 @@ class RowForm(Form):
             "other_titles": "\n".join(in_cell(row.other_titles)),
             "origin": written(row.origin),
             "role": row.role.value if row.role else "",
-            "rights": [one.value for one in row.rights],
+            "rights": [right.value for right in row.rights],
             "share": percent(row.share) if row.share else "",
             "since": row.since,
             "until": row.until,
@@ -161,7 +162,7 @@ class RowForm(Form):
 
 
 class SubmitForm(Form):
-    """Where works may be listed, and the version that was on the screen."""
+    """The form for submitting a list: the default consent, and the list version that the user saw."""
 
     version = IntegerField(widget=HiddenInput(), validators=[InputRequired()])
     consent = RadioField(
@@ -170,26 +171,28 @@ class SubmitForm(Form):
     )
 
     def prepare(self) -> SubmitForm:
-        """Fill in the choices, in the page's language."""
-        now = language()
-        self.consent.choices = [(one.value, word.render(now)) for one, word in LISTING_WORDS.items()]
+        """Populate the choices in the current language."""
+        locale = language()
+        self.consent.choices = [
+            (consent.value, label.render(locale)) for consent, label in LISTING_WORDS.items()
+        ]
         return self
 
 
 class ReturnForm(Form):
-    """Why a list goes back to its member; remarks at its works can say it too."""
+    """The reason for returning a list. It is optional if individual works have remarks."""
 
     reason = TextAreaField(_l("What has to be mended"), validators=[Optional(), Length(max=2000)])
 
 
 class RemarkForm(Form):
-    """What staff say to one submitted work; nothing takes the remark away."""
+    """A staff remark on one submitted work. Empty text deletes the remark."""
 
     text = TextAreaField(_l("Remark for the member"))
 
 
 class ClaimForm(Form):
-    """What the member has in a title that another lists too."""
+    """A member's answer about a work that another member also lists."""
 
     whose = RadioField(
         _l("Is this title yours?"),
@@ -203,38 +206,40 @@ class ClaimForm(Form):
     territories = StringField(_l("Territories of your rights"), validators=[Optional(), Length(max=2000)])
 
     def prepare(self) -> ClaimForm:
-        """Fill in the choices, in the page's language."""
-        self.rights.choices = [(one.value, word.render(language())) for one, word in RIGHT_WORDS.items()]
+        """Populate the choices in the current language."""
+        self.rights.choices = [
+            (right.value, label.render(language())) for right, label in RIGHT_WORDS.items()
+        ]
         return self
 
     def validate_share(self, field: StringField) -> None:
-        """A share as people write it."""
+        """Check that the share can be parsed."""
         _understood(cell_parsers.share, field)
 
     def validate_territories(self, field: StringField) -> None:
-        """Countries by name or code."""
+        """Check that the territories are known country names or codes."""
         _understood(cell_parsers.territories, field)
 
     def answer(self, row: WorkRow) -> Answer:
-        """What was typed (and is valid); the term is that of the member's list, *row*."""
+        """Return the answer from the validated form. The term comes from the member's list entry, *row*."""
         if self.whose.data == "none":
             return NOT_OURS
         return replace(
             Answer.of(row),
             share=cell_parsers.share(self.share.data or ""),
-            rights=tuple(one for one in Right if one.value in self.rights.data),
+            rights=tuple(right for right in Right if right.value in self.rights.data),
             territories=cell_parsers.territories(self.territories.data or ""),
         )
 
     @staticmethod
     def of(claim: OwnClaim) -> dict[str, Any]:
-        """What the form shows: the member's answer, or what its list says."""
-        said = claim.answer if claim.answer and claim.answer.ours else Answer.of(claim.row)
+        """Return the initial form data: the member's answer, or else the values from its list."""
+        initial = claim.answer if claim.answer and claim.answer.ours else Answer.of(claim.row)
         return {
             "whose": None if claim.answer is None else "joint" if claim.answer.ours else "none",
-            "share": "" if said.share is None else percent(said.share),
-            "rights": [one.value for one in said.rights],
-            "territories": written(said.territories),
+            "share": "" if initial.share is None else percent(initial.share),
+            "rights": [right.value for right in initial.rights],
+            "territories": written(initial.territories),
         }
 
 
@@ -246,7 +251,7 @@ def _understood(rule: Callable[[str], Any], field: StringField) -> None:
 
 
 class SettleForm(Form):
-    """On what basis staff decide whose titles are."""
+    """The reason for a staff ruling on claims."""
 
     reason = TextAreaField(
         _l("On what basis"),

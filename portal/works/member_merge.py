@@ -1,7 +1,7 @@
-"""When two entries of one member become one: its works lists go over, as drafts.
+"""Move works lists, as drafts, when a duplicate member entry is merged into another.
 
-What was submitted stays under the entry that submitted it, as a submission is an act of that entry; so the
-list has to be submitted once more.
+Submissions stay with the entry that made them, because submitting is that entry's action. The list must
+therefore be submitted again.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ from portal.works.repository import put
 
 
 def moving(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> MergePlan:
-    """What becomes of the entry's works lists."""
+    """Return what a merge would do with the duplicate entry's works lists."""
     refusals: list[LazyMessage] = []
     moves: list[LazyMessage] = []
     for row in _lists(session, twin_id):
         title = named(campaigns.get(session, act, row.campaign_id).title)
-        own = find_list(session, row.campaign_id, kept_id)
-        new = count_rows(session, row.id) if own is None else len(_new_rows(session, row, own))
-        if own is not None and count_rows(session, own.id) + new > MAX_ROWS:
+        target = find_list(session, row.campaign_id, kept_id)
+        new = count_rows(session, row.id) if target is None else len(_new_rows(session, row, target))
+        if target is not None and count_rows(session, target.id) + new > MAX_ROWS:
             refusals.append(msg("A list can have %(most)s rows at most.", most=MAX_ROWS))
         if new:
             moves.append(
@@ -80,80 +80,90 @@ def moving(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> Merge
 
 
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Hand the lists over, or what the other entry's list lacks (for `portal.dashboard.member_merge`)."""
-    for found in _lists(session, twin_id):
-        row, own = db.lock(session, WorksList, found.id), find_list(session, found.campaign_id, kept_id)
+    """Transfer the lists to the surviving entry, for `portal.dashboard.member_merge`.
+
+    If that entry already has a list for the campaign, add only the works that it lacks.
+    """
+    for source in _lists(session, twin_id):
+        row, target = db.lock(session, WorksList, source.id), find_list(session, source.campaign_id, kept_id)
         undo.forget(session, row)
-        if own is None:
+        if target is None:
             row.member_id = kept_id
             _reopen(session, act, row, count_rows(session, row.id))
             continue
-        own = db.lock(session, WorksList, own.id)
-        new = _new_rows(session, row, own)
+        target = db.lock(session, WorksList, target.id)
+        new = _new_rows(session, row, target)
         if new or count_to_mend(session, row.id):
-            undo.forget(session, own)
-            first = last_number(session, own.id) + 1
-            put(session, Work.__table__, {"list_id": own.id}, new, first=first)
-            _keep_to_mend(session, row, own)
-            _reopen(session, act, own, len(new))
+            undo.forget(session, target)
+            first = last_number(session, target.id) + 1
+            put(session, Work.__table__, {"list_id": target.id}, new, first=first)
+            _keep_to_mend(session, row, target)
+            _reopen(session, act, target, len(new))
         _remove(session, row)
     session.flush()
 
 
-def _keep_to_mend(session: Session, row: WorksList, own: WorksList) -> None:
-    """What waits to be mended in one list waits in the other from now on."""
-    last = session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == own.id)) or 0
+def _keep_to_mend(session: Session, row: WorksList, target: WorksList) -> None:
+    """Move the invalid rows of one list to the other."""
+    last = (
+        session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == target.id)) or 0
+    )
     session.execute(
         sa.update(InvalidRow)
         .where(InvalidRow.list_id == row.id)
-        .values(list_id=own.id, number=InvalidRow.number + last)
+        .values(list_id=target.id, number=InvalidRow.number + last)
     )
 
 
-def _new_rows(session: Session, row: WorksList, own: WorksList) -> WorkColumns:
-    """The works of a list that the other does not have.
+def _new_rows(session: Session, row: WorksList, target: WorksList) -> WorkColumns:
+    """Return the works of *row* that the other list lacks.
 
-    Their consent is spelled out where the two lists differ in what they say for all their rows.
+    If the two lists have different default consents, make the consent of each work explicit.
     """
     works = draft(session, row.id)[1]
-    new = works.only(_lacking(draft(session, own.id)[1], works))
-    return new if row.consent is own.consent else with_consent(new, row.consent)
+    new = works.only(_lacking(draft(session, target.id)[1], works))
+    return new if row.consent is target.consent else with_consent(new, row.consent)
 
 
-def _lacking(own: WorkColumns, given: WorkColumns) -> list[bool]:
-    """Which works of *given* are not among *own*, each of which is one of them at most.
+def _lacking(existing: WorkColumns, incoming: WorkColumns) -> list[bool]:
+    """Flag the incoming works that the target list lacks. Each target work matches at most once.
 
-    In doubt a work is new: one that stands twice is found and taken out, one that is lost is not missed.
+    In doubt a work counts as new: a duplicate can be found and removed, but a lost work would go unnoticed.
     """
     same: dict[Any, list[int]] = {}
-    for place, said in enumerate(_spelled(own)):
-        same.setdefault(said, []).append(place)
-    found = [same[said].pop() if same.get(said) else None for said in _spelled(given)]
-    taken = set(found)
-    places: dict[str, list[int]] = {}
-    for place, keys in enumerate(_naming(own)):
-        for key in keys if place not in taken else ():
-            places.setdefault(key, []).append(place)
-    rows = list(own)
-    for at, (row, keys) in enumerate(zip(given, _naming(given), strict=True)):
-        if found[at] is None:
-            met = dict.fromkeys(place for key in keys for place in places.get(key, ()) if place not in taken)
-            found[at] = next((place for place in met if not differ(rows[place], row)), None)
-            taken.add(found[at])
-    return [place is None for place in found]
+    for position, values in enumerate(_spelled(existing)):
+        same.setdefault(values, []).append(position)
+    matches = [same[values].pop() if same.get(values) else None for values in _spelled(incoming)]
+    matched = set(matches)
+    positions: dict[str, list[int]] = {}
+    for position, keys in enumerate(_naming(existing)):
+        for key in keys if position not in matched else ():
+            positions.setdefault(key, []).append(position)
+    rows = list(existing)
+    for index, (row, keys) in enumerate(zip(incoming, _naming(incoming), strict=True)):
+        if matches[index] is None:
+            candidates = dict.fromkeys(
+                position for key in keys for position in positions.get(key, ()) if position not in matched
+            )
+            matches[index] = next(
+                (position for position in candidates if not differ(rows[position], row)), None
+            )
+            matched.add(matches[index])
+    return [position is None for position in matches]
 
 
 def _spelled(works: WorkColumns) -> Iterator[tuple[Any, ...]]:
-    """All that each work says."""
+    """Return all field values of each work as a tuple."""
     return zip(*works.fields.values(), strict=True)
 
 
 def _naming(works: WorkColumns) -> list[list[str]]:
-    """The keys by which each work can be met; not those that stand at too many of the list to name one."""
-    each = keys_each(works)
-    count = Counter(chain.from_iterable(each))
+    """Return each work's match keys, except those too common in the list to identify a work."""
+    keys_per_work = keys_each(works)
+    count = Counter(chain.from_iterable(keys_per_work))
     return [
-        [key for key in some if count[key] <= (OFTEN if key.startswith("title:") else 1)] for some in each
+        [key for key in work_keys if count[key] <= (OFTEN if key.startswith("title:") else 1)]
+        for work_keys in keys_per_work
     ]
 
 

@@ -1,4 +1,4 @@
-"""Works lists, their rows and submissions, uploads that wait, claims. Private to this room."""
+"""Database models for works lists, uploads, submissions and claims. Private to this package."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from portal.works.fields.work import Kind, Listing
 
 
 class ListState(StrEnum):
-    """How far a member's list is (DESIGN §4)."""
+    """The lifecycle state of a member's list."""
 
     draft = "draft"
     submitted = "submitted"
@@ -26,14 +26,14 @@ class ListState(StrEnum):
 LIST_MOVES: Final[Mapping[ListState, frozenset[ListState]]] = {
     ListState.draft: frozenset({ListState.submitted}),
     ListState.submitted: frozenset({ListState.accepted, ListState.returned}),
-    # What was accepted can still turn out to be wrong; then staff return it, with the reason.
+    # An accepted list can still prove to be wrong. Staff then return it with a reason.
     ListState.accepted: frozenset({ListState.returned}),
     ListState.returned: frozenset({ListState.draft}),
 }
 
 
 class WorksList(Base):
-    """A member's list for a campaign; made when something is first put into it."""
+    """A member's list for a campaign, created when something is first added to it."""
 
     __tablename__ = "works_list"
 
@@ -52,7 +52,7 @@ class WorksList(Base):
 
 
 class _Work:
-    """The columns of one work, in the draft and in a submission alike."""
+    """The columns of a work, shared by draft, staged and submitted rows."""
 
     title: Mapped[str] = mapped_column(sa.Text, comment="as the member calls it")
     title_ja: Mapped[str] = mapped_column(sa.Text)
@@ -79,7 +79,7 @@ class _Work:
 
 
 class Work(_Work, Base):
-    """A row of a draft. The key is natural: there are many, and they are read together."""
+    """A row of a draft. It has a natural key because rows are numerous and are read together."""
 
     __tablename__ = "works_row"
 
@@ -100,7 +100,7 @@ class Work(_Work, Base):
 
 
 class Upload(Base):
-    """A file that was read and waits to be confirmed; at most one for a list."""
+    """A parsed file awaiting confirmation. A list has at most one."""
 
     __tablename__ = "works_upload"
 
@@ -125,9 +125,10 @@ class Upload(Base):
 
 
 class StagedWork(_Work, Base):
-    """A row that was read and waits to be confirmed, as it will stand in the list; numbered from 1.
+    """A parsed row awaiting confirmation, in its final form and numbered from 1.
 
-    They are put here in many short transactions and into the list in one, inside the database.
+    Rows are staged in many short transactions, then copied into the list in a single one, within the
+    database.
     """
 
     __tablename__ = "works_staged_row"
@@ -148,7 +149,7 @@ class StagedWork(_Work, Base):
 
 
 class InvalidRow(Base):
-    """A row of a file with something wrong, which waits to be mended: its texts as they stood there."""
+    """An imported row that failed validation and must be fixed, with its original cell texts."""
 
     __tablename__ = "works_to_mend"
 
@@ -160,7 +161,7 @@ class InvalidRow(Base):
 
 
 class MemberColumn(Base):
-    """What a member has said that a column of its files holds; asked again for the next file."""
+    """A member's saved choice of field for a column header, reused for its next file."""
 
     __tablename__ = "works_column"
 
@@ -170,7 +171,7 @@ class MemberColumn(Base):
 
 
 class Doubles(Base):
-    """Works of a long list that may stand twice, as the worker found them; looked at again where shown."""
+    """Possible duplicates in a long list, found by a background task and rechecked when displayed."""
 
     __tablename__ = "works_doubles"
 
@@ -180,7 +181,7 @@ class Doubles(Base):
 
 
 class TwoWorks(Base):
-    """Two works that look alike and are two, as their member said: by what they are called, not by row."""
+    """Two similar works that the member has marked as distinct, identified by content, not by row."""
 
     __tablename__ = "works_two"
 
@@ -189,7 +190,7 @@ class TwoWorks(Base):
 
 
 class Undo(Base):
-    """The last change of a draft, so that it can be undone once; only while the list is as it left it."""
+    """The data needed to undo a draft's last change once. Valid only until the list changes again."""
 
     __tablename__ = "works_undo"
 
@@ -204,7 +205,7 @@ class Undo(Base):
 
 
 class Submission(Base):
-    """A list as it was submitted; never changed."""
+    """An immutable snapshot of a list as it was submitted."""
 
     __tablename__ = "works_submission"
 
@@ -231,7 +232,7 @@ class SubmittedWork(_Work, Base):
 
 
 class WorkRemark(Base):
-    """What staff say to one work of a submission; the member reads it once the list is returned."""
+    """A staff remark on one submitted work. The member sees it once the list is returned."""
 
     __tablename__ = "works_remark"
 
@@ -248,7 +249,7 @@ class WorkRemark(Base):
 
 
 class SubmittedKeys(Base):
-    """What the works of a submission can be met by, all in one row: portal.works.matching.keys.packed_keys."""
+    """All match keys of a submission, in one row (see `portal.works.matching.keys.pack_match_keys`)."""
 
     __tablename__ = "works_submitted_keys"
 
@@ -258,7 +259,7 @@ class SubmittedKeys(Base):
 
 
 class WorkKey(Base):
-    """A key that submissions of several members of a campaign have, and each work that has it."""
+    """A match key shared by several members' submissions in a campaign, with a row per work."""
 
     __tablename__ = "works_key"
 
@@ -274,7 +275,7 @@ class WorkKey(Base):
 
 
 class SubmittedText(Base):
-    """What a submitted work is found and sorted by. Derived; made anew where folds change."""
+    """The search text and sort key of a submitted work. Rebuilt when the normalization rules change."""
 
     __tablename__ = "works_text"
 
@@ -291,7 +292,7 @@ class SubmittedText(Base):
 
 
 class Gram(Base):
-    """Which works of a member's latest submission have two letters next to each other (works.grams)."""
+    """The works in a member's latest submission that contain a bigram (see `search.bigram_index`)."""
 
     __tablename__ = "works_gram"
 
@@ -303,12 +304,12 @@ class Gram(Base):
         sa.LargeBinary, comment="deflated; bit n, from the lowest, is set where work n has it"
     )
 
-    # There are millions of short rows: on SQLite the key is the table.
+    # There are millions of short rows, so on SQLite store them in the primary key index.
     __table_args__ = ({"sqlite_with_rowid": False},)
 
 
 class ClaimDecision(Base):
-    """What a member, or staff (member_id is null), said of a work that several list; the latest counts."""
+    """A member's answer or a staff ruling (null ``member_id``) on a claim. The latest one applies."""
 
     __tablename__ = "works_claim"
 

@@ -1,7 +1,7 @@
-"""Remarks at single works of a submission, and what became of those works; for this room.
+"""Staff remarks on submitted works, and tracking of those works. Private to this package.
 
-A remark is answered once its work says something else, or is not in the list any more. That is derived; only
-where the work stands is kept, for rows of a draft are numbered anew with the next submission.
+A remark counts as answered once its work has changed or been removed. That status is derived. Only the work's
+position is stored, because the next submission renumbers the draft's rows.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from portal.works.repository import row_of
 
 @dataclass(frozen=True)
 class Remark:
-    """What staff say to work *number* of a submission; ``sent``: its member reads it.
+    """A staff remark on work *number* of a submission. ``sent`` means that the member can see it.
 
-    ``place`` is where the work stands since, in the draft or the next submission (None: nowhere), and
-    ``changed`` the fields that say something else there.
+    ``place`` is the work's position in the draft or the next submission (None if it was removed), and
+    ``changed`` lists the fields that differ there.
     """
 
     number: int
@@ -37,72 +37,77 @@ class Remark:
 
     @property
     def answered(self) -> bool:
-        """Whether the member has done something about it."""
+        """Whether the member has changed or removed the work."""
         return self.place is None or bool(self.changed)
 
 
 def at_works(session: Session, submission_id: str, *, unsent: bool) -> Mapping[int, Remark]:
-    """The remarks at the works of a submission, by number; those not sent yet are for staff (*unsent*)."""
+    """Return a submission's remarks by work number. Set *unsent*, for staff, to include unsent ones."""
     return {
-        one.number: Remark(one.number, row.title, one.text, one.sent_at is not None, one.number)
-        for one, row in _remarks(session, submission_id)
-        if unsent or one.sent_at is not None
+        remark.number: Remark(
+            remark.number, row.title, remark.text, remark.sent_at is not None, remark.number
+        )
+        for remark, row in _remarks(session, submission_id)
+        if unsent or remark.sent_at is not None
     }
 
 
 def in_draft(session: Session, row: WorksList) -> tuple[Remark, ...]:
-    """What was sent with the last submission of a list that is open again, and how far it is answered."""
+    """Return the remarks sent for a reopened list's last submission, compared with the draft."""
     last = _submission(session, row.campaign_id, row.member_id)
-    given = [one for one in _remarks(session, last.id) if one[0].sent_at is not None] if last else []
-    now = _found(session, row, given)
-    return tuple(_followed(one, was, now.get(one.number)) for one, was in given)
+    sent = [pair for pair in _remarks(session, last.id) if pair[0].sent_at is not None] if last else []
+    current = _found(session, row, sent)
+    return tuple(_followed(remark, original, current.get(remark.number)) for remark, original in sent)
 
 
 def before(session: Session, submission: Submission) -> tuple[Remark, ...]:
-    """What was said to the submission before this one, and how this one answers it."""
+    """Return the remarks sent for the previous submission, compared with this one."""
     last = _submission(session, submission.campaign_id, submission.member_id, submission.number - 1)
-    given = [one for one in _remarks(session, last.id) if one[0].sent_at is not None] if last else []
-    later = [one.later for one, _row in given if one.later is not None]
+    sent = [pair for pair in _remarks(session, last.id) if pair[0].sent_at is not None] if last else []
+    later = [remark.later for remark, _row in sent if remark.later is not None]
     query = sa.select(SubmittedWork).where(
         SubmittedWork.submission_id == submission.id, SubmittedWork.number.in_(later)
     )
-    now = {one.number: (one.number, row_of(one)) for one in session.scalars(query)}
-    return tuple(_followed(one, was, now.get(one.later or 0)) for one, was in given)
+    current = {remark.number: (remark.number, row_of(remark)) for remark in session.scalars(query)}
+    return tuple(_followed(remark, original, current.get(remark.later or 0)) for remark, original in sent)
 
 
-def _followed(one: WorkRemark, was: WorkRow, now: tuple[int, WorkRow] | None) -> Remark:
-    place, changed = (None, ()) if now is None else (now[0], changed_fields(was, now[1]))
-    return Remark(one.number, was.title, one.text, True, place, changed)
+def _followed(remark: WorkRemark, original: WorkRow, current: tuple[int, WorkRow] | None) -> Remark:
+    place, changed = (None, ()) if current is None else (current[0], changed_fields(original, current[1]))
+    return Remark(remark.number, original.title, remark.text, True, place, changed)
 
 
-# --- kept with the list ---------------------------------------------------------------------------
+# --- Updates when the list changes ---
 
 
 def send(session: Session, act: Actor, row: WorksList, submission: Submission) -> int:
-    """The list goes back to its member, with all remarks at its works; how many they are.
+    """Mark all remarks as sent when the list is returned, and return their number.
 
-    From the submission to this moment the draft cannot change: its rows are the submission's, in order.
+    The draft cannot change between submission and return, so its rows are the submission's, in the same
+    order.
     """
-    given = [one for one, _row in _remarks(session, submission.id)]
+    remarks = [remark for remark, _row in _remarks(session, submission.id)]
     order = _order(row)
-    query = sa.select(order.c.place, order.c.number).where(order.c.place.in_([one.number for one in given]))
+    query = sa.select(order.c.place, order.c.number).where(
+        order.c.place.in_([remark.number for remark in remarks])
+    )
     numbers = {row.place: row.number for row in session.execute(query)}
-    for one in given:
-        one.sent_at, one.place = act.at, numbers[one.number]
-    return len(given)
+    for remark in remarks:
+        remark.sent_at, remark.place = act.at, numbers[remark.number]
+    return len(remarks)
 
 
 def renumbered(session: Session, row: WorksList) -> None:
-    """All rows of the draft were replaced: works with remarks are found by what they say from now on."""
+    """Clear the remarks' positions after all draft rows were replaced, so they match by content."""
     last = _submission(session, row.campaign_id, row.member_id)
     if last is not None:
         session.execute(sa.update(WorkRemark).where(WorkRemark.submission_id == last.id).values(place=None))
 
 
 def last_place(session: Session, list_id: str) -> int:
-    """The highest number of a row of the draft that a remark was sent for; 0 where there is none.
+    """Return the highest draft row number for which a remark was sent, or 0.
 
-    The row may be gone. Its number is not given again, or the remark would stand at another work.
+    The row may have been deleted. Its number must not be reused, or the remark would attach to another work.
     """
     row = session.get_one(WorksList, list_id)
     last = _submission(session, row.campaign_id, row.member_id)
@@ -113,60 +118,69 @@ def last_place(session: Session, list_id: str) -> int:
 
 
 def carry(session: Session, row: WorksList, submission: Submission) -> None:
-    """The draft has become *submission*: keep where in it the works with remarks are."""
+    """Record the position in the new *submission* of each work that has a remark."""
     last = _submission(session, row.campaign_id, row.member_id, submission.number - 1)
-    given = _remarks(session, last.id) if last is not None else []
-    found = _found(session, row, given)
+    remarks = _remarks(session, last.id) if last is not None else []
+    located = _found(session, row, remarks)
     order = _order(row)
     query = sa.select(order.c.number, order.c.place).where(
-        order.c.number.in_([number for number, _now in found.values()])
+        order.c.number.in_([number for number, _now in located.values()])
     )
     places = {row.number: row.place for row in session.execute(query)}
-    for one, _was in given:
-        one.later = places[found[one.number][0]] if one.number in found else None
+    for remark, _was in remarks:
+        remark.later = places[located[remark.number][0]] if remark.number in located else None
 
 
-# --- where works are ------------------------------------------------------------------------------
+# --- Locating works ---
 
 
 def _order(row: WorksList) -> sa.Subquery:
-    """The numbers of a draft's rows, and their places from 1, without gaps."""
+    """Return a subquery of the draft's row numbers and their consecutive, one-based positions."""
     place = sa.func.row_number().over(order_by=Work.number).label("place")
     return sa.select(Work.number, place).where(Work.list_id == row.id).subquery()
 
 
 def _found(
-    session: Session, row: WorksList, given: Sequence[tuple[WorkRemark, WorkRow]]
+    session: Session, row: WorksList, remarks: Sequence[tuple[WorkRemark, WorkRow]]
 ) -> Mapping[int, tuple[int, WorkRow]]:
-    """By number of the remark, where its work stands in the draft, and what it says; consents spelled out."""
-    known = {one.place: one.number for one, _was in given if one.place is not None}
-    found = {known[number]: (number, now) for number, now in _draft(session, row, Work.number.in_(known))}
-    lost = [(one.number, was) for one, was in given if one.place is None]
+    """Map each remark's number to its work's draft row number and values, with explicit consent."""
+    remark_by_row = {remark.place: remark.number for remark, _was in remarks if remark.place is not None}
+    located = {
+        remark_by_row[number]: (number, current)
+        for number, current in _draft(session, row, Work.number.in_(remark_by_row))
+    }
+    lost = [(remark.number, original) for remark, original in remarks if remark.place is None]
     if lost:
-        titles, codes = {was.title for _n, was in lost}, {was.code for _n, was in lost if was.code}
-        there = _draft(session, row, Work.title.in_(titles) | Work.code.in_(codes))
-        numbers, works = [number for number, _now in there], WorkColumns.of(now for _number, now in there)
-        targets = paired(works, numbers, WorkColumns.of(was for _n, was in lost)).targets
-        now = dict(there)
-        found |= {
-            number: (target, now[target])
+        titles, codes = (
+            {original.title for _n, original in lost},
+            {original.code for _n, original in lost if original.code},
+        )
+        candidates = _draft(session, row, Work.title.in_(titles) | Work.code.in_(codes))
+        numbers, works = (
+            [number for number, _now in candidates],
+            WorkColumns.of(current for _number, current in candidates),
+        )
+        targets = paired(works, numbers, WorkColumns.of(original for _n, original in lost)).targets
+        current = dict(candidates)
+        located |= {
+            number: (target, current[target])
             for (number, _was), target in zip(lost, targets, strict=True)
             if target is not None
         }
-    return found
+    return located
 
 
 def _draft(
-    session: Session, row: WorksList, which: sa.ColumnElement[bool]
+    session: Session, row: WorksList, condition: sa.ColumnElement[bool]
 ) -> Collection[tuple[int, WorkRow]]:
-    query = sa.select(Work).where(Work.list_id == row.id, which).order_by(Work.number)
-    return [(one.number, row_of(one).with_consent(row.consent)) for one in session.scalars(query)]
+    query = sa.select(Work).where(Work.list_id == row.id, condition).order_by(Work.number)
+    return [(work.number, row_of(work).with_consent(row.consent)) for work in session.scalars(query)]
 
 
 def _submission(
     session: Session, campaign_id: str, member_id: str, number: int | None = None
 ) -> Submission | None:
-    """A submission by its number; None for the last one."""
+    """Return the submission with this *number*, or the latest if *number* is None."""
     query = sa.select(Submission).where(
         Submission.campaign_id == campaign_id, Submission.member_id == member_id
     )
@@ -176,12 +190,10 @@ def _submission(
 
 
 def _remarks(session: Session, submission_id: str) -> Sequence[tuple[WorkRemark, WorkRow]]:
-    """The remarks at the works of a submission, and those works."""
+    """Return a submission's remarks, each with its work."""
     work = sa.and_(
         SubmittedWork.submission_id == WorkRemark.submission_id, SubmittedWork.number == WorkRemark.number
     )
     query = sa.select(WorkRemark, SubmittedWork).join(SubmittedWork, work)
-    found = session.execute(
-        query.where(WorkRemark.submission_id == submission_id).order_by(WorkRemark.number)
-    )
-    return [(one, row_of(was)) for one, was in found]
+    rows = session.execute(query.where(WorkRemark.submission_id == submission_id).order_by(WorkRemark.number))
+    return [(remark, row_of(original)) for remark, original in rows]

@@ -1,4 +1,4 @@
-"""How works are written into the database and read from it, many at once; for this room only."""
+"""Bulk conversion of works to and from database rows. Private to this package."""
 
 from __future__ import annotations
 
@@ -30,72 +30,76 @@ from portal.works.fields.work import (
 Value = TypeVar("Value", bound=Hashable)
 
 TEXTS: Final = ("title", "title_ja", "title_en", "romanised", "reading", "published", "url", "code")
-"""The fields that are columns as they are."""
+"""Fields that are stored unchanged, each in its own column."""
 SEARCHED: Final = ("reading", "title", "title_ja", "title_en", "romanised", "code")
-"""What a work is found by. The reading comes first, so that texts in their order are in its order."""
+"""The searchable fields. The reading comes first, so sorting by search text sorts by reading."""
 COLUMNS: Final = (
     "title", "title_ja", "title_en", "romanised", "reading", "kind", "year", "published", "identifiers",
     "co_owners", "url", "code", "consent", "territories", "details",
 )  # fmt: skip
-"""The columns that a work has in a draft, put aside, and in a submission alike."""
+"""The columns common to draft, staged and submitted works."""
 
 
 def search_texts(works: WorkColumns) -> list[str]:
-    """What each work is found by."""
-    found = works.fields
-    numbers = [" ".join(one.value for one in of_work) for of_work in found["identifiers"]]
-    return normalization.stored_each([*(found[name] for name in SEARCHED), _others(works), numbers])
+    """Return the normalized search text of each work."""
+    fields = works.fields
+    numbers = [" ".join(identifier.value for identifier in of_work) for of_work in fields["identifiers"]]
+    return normalization.stored_each([*(fields[name] for name in SEARCHED), _others(works), numbers])
 
 
 def sort_key(text: str) -> bytes:
-    """By what a work is sorted: the beginning of its search text, in UTF-8, which keeps the order."""
+    """Return a work's sort key: the start of its search text in UTF-8, which preserves the order."""
     return text[:24].encode()
 
 
 def _others(works: WorkColumns) -> list[str]:
-    return [" ".join(one.text for one in titles) for titles in works.fields["other_titles"]]
+    return [" ".join(title.text for title in titles) for titles in works.fields["other_titles"]]
 
 
 def columns_of(works: WorkColumns) -> dict[str, Sequence[Any]]:
-    """The works as the values of `COLUMNS`, ready for the driver: JSON is text."""
-    found = works.fields
+    """Convert works to values of `STORED_COLUMNS` for the database driver, with JSON as text."""
+    fields = works.fields
     return {
-        **{name: found[name] for name in TEXTS},
-        "kind": _each(found["kind"], lambda one: one.value),
-        "year": _each(found["published"], lambda one: int(one[:4]) if one else None),
-        "identifiers": [_numbers(some) if some else "[]" for some in found["identifiers"]],
-        "co_owners": _each(found["co_owners"], lambda some: _json([co_owner_json(one) for one in some])),
-        "consent": _each(found["consent"], lambda one: one.value if one else None),
-        "territories": _each(found["territories"], " ".join),
+        **{name: fields[name] for name in TEXTS},
+        "kind": _each(fields["kind"], lambda kind: kind.value),
+        "year": _each(fields["published"], lambda published: int(published[:4]) if published else None),
+        "identifiers": [
+            _numbers(identifiers) if identifiers else "[]" for identifiers in fields["identifiers"]
+        ],
+        "co_owners": _each(
+            fields["co_owners"], lambda co_owners: _json([co_owner_json(co_owner) for co_owner in co_owners])
+        ),
+        "consent": _each(fields["consent"], lambda consent: consent.value if consent else None),
+        "territories": _each(fields["territories"], " ".join),
         "details": _details(works),
     }
 
 
 def _details(works: WorkColumns) -> Sequence[str]:
-    some = [works.fields[name] for name in DETAILS]
-    if not any(one not in {None, "", ()} for column in some for one in set(column)):
+    columns = [works.fields[name] for name in DETAILS]
+    if not any(value not in {None, "", ()} for column in columns for value in set(column)):
         return ["{}"] * len(works)
-    together = list(zip(*some, strict=True))
-    return _each(together, lambda values: _json(details_json(dict(zip(DETAILS, values, strict=True)))))
+    rows = list(zip(*columns, strict=True))
+    return _each(rows, lambda values: _json(details_json(dict(zip(DETAILS, values, strict=True)))))
 
 
-def _each(given: Sequence[Value], change: Callable[[Value], Any]) -> list[Any]:
-    """What *change* makes of each; it is asked once for each that is different."""
-    known = {one: change(one) for one in set(given)}
-    return [known[one] for one in given]
+def _each(values: Sequence[Value], change: Callable[[Value], Any]) -> list[Any]:
+    """Apply *change* to each value, calling it once per distinct value."""
+    results = {value: change(value) for value in set(values)}
+    return [results[value] for value in values]
 
 
-def _numbers(some: tuple[Identifier, ...]) -> str:
-    """As `_json`, for what is different in every row."""
+def _numbers(identifiers: tuple[Identifier, ...]) -> str:
+    """Serialize identifiers like `_canonical_json`. They differ in every row, so cannot be memoized."""
     parts = (
-        f'["{one.scheme.value}",{encode_basestring(one.value)},{"true" if one.checked else "false"}]'
-        for one in some
+        f'["{item.scheme.value}",{encode_basestring(item.value)},{"true" if item.checked else "false"}]'
+        for item in identifiers
     )
     return f"[{','.join(parts)}]"
 
 
 def _json(value: Any) -> str:
-    """RFC 8785's form, which Python's own writer gives for texts, whole numbers, booleans and nulls."""
+    """Serialize to RFC 8785 form, which `json.dumps` gives for strings, integers, booleans and null."""
     return json.dumps(value, ensure_ascii=False, sort_keys=True, separators=(",", ":"))
 
 
@@ -109,9 +113,9 @@ def put(
     first: int = 1,
     more: Mapping[str, Sequence[Any]] | None = None,
 ) -> None:
-    """Write works into a draft, or aside, numbered from *first*.
+    """Bulk insert works into the draft or staging table, numbered from *first*.
 
-    *whose* is the rest of the key; *more* are columns that only this table has.
+    *whose* holds the rest of the primary key, and *more* the columns specific to *table*.
     """
     texts = search_texts(works)
     db.bulk_copy(
@@ -129,7 +133,7 @@ def put(
 
 
 def row_of(work: Any) -> WorkRow:
-    """The row of a stored work (an object of a model, or a database row with its columns read)."""
+    """Convert a stored work (a model instance or a decoded result row) to a `WorkRow`."""
     return WorkRow(
         **{name: getattr(work, name) for name in TEXTS},
         kind=Kind(work.kind),
@@ -142,20 +146,20 @@ def row_of(work: Any) -> WorkRow:
 
 
 def raw(table: Any) -> list[sa.ColumnElement[Any]]:
-    """The columns of `COLUMNS` as they stand in the database, without reading JSON."""
+    """Return `STORED_COLUMNS` as expressions that select the stored values without decoding JSON."""
     return [
         sa.type_coerce(getattr(table, name), sa.Text) if name != "year" else table.year for name in COLUMNS
     ]
 
 
 def works_of(rows: Iterable[Sequence[Any]]) -> WorkColumns:
-    """The works of rows of `raw` columns."""
+    """Convert rows selected with `raw_work_columns` to works."""
     columns = dict(zip(COLUMNS, zip(*rows, strict=True), strict=False))
     if not columns:
         return WorkColumns.of(())
-    nothing = {name: getattr(WorkRow(""), name) for name in DETAILS}
+    defaults = {name: getattr(WorkRow(""), name) for name in DETAILS}
     details = [
-        nothing if text == "{}" else nothing | details_of(json.loads(text)) for text in columns["details"]
+        defaults if text == "{}" else defaults | details_of(json.loads(text)) for text in columns["details"]
     ]
     return WorkColumns(
         {
@@ -163,26 +167,26 @@ def works_of(rows: Iterable[Sequence[Any]]) -> WorkColumns:
             "kind": _each(columns["kind"], Kind),
             "identifiers": _each(columns["identifiers"], lambda text: identifiers_of(json.loads(text))),
             "co_owners": _each(columns["co_owners"], lambda text: co_owners_of(json.loads(text))),
-            "consent": _each(columns["consent"], lambda one: Listing(one) if one else None),
+            "consent": _each(columns["consent"], lambda consent: Listing(consent) if consent else None),
             "territories": _each(columns["territories"], lambda text: tuple(text.split())),
-            **{name: [one[name] for one in details] for name in DETAILS},
+            **{name: [work_details[name] for work_details in details] for name in DETAILS},
             "line": [0] * len(columns["title"]),
         }
     )
 
 
-# --- digest ---------------------------------------------------------------------------------------
+# --- Digest ---
 
 
 def json_rows(columns: Mapping[str, Sequence[Any]]) -> Iterable[str]:
-    """Each work as the RFC 8785 text of `WorkRow.as_json`, from its columns (`columns_of`, `raw`).
+    """Yield the RFC 8785 text of `WorkRow.as_json` for each work.
 
-    The parts that are JSON in the database are taken as they stand: a list of 100,000 is read back and
-    written out in less time than it takes to make its rows.
+    *columns* come from `to_stored_columns` or `raw_work_columns`. Stored JSON is copied verbatim, so
+    serializing 100,000 works takes less time than building their `WorkRow` objects would.
     """
     quoted = {name: map(encode_basestring, columns[name]) for name in (*TEXTS, "kind")}
-    consents = _each(columns["consent"], lambda one: "null" if one is None else encode_basestring(one))
-    years = _each(columns["year"], lambda one: "null" if one is None else str(one))
+    consents = _each(columns["consent"], lambda value: "null" if value is None else encode_basestring(value))
+    years = _each(columns["year"], lambda value: "null" if value is None else str(value))
     territories = _each(
         columns["territories"], lambda text: f'"territories":{_json(text.split())},' if text else ""
     )

@@ -1,4 +1,4 @@
-"""What other rooms and the pages call: everything the works room does, in one list."""
+"""The public interface of the works package, for other packages and for views."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How many works, by kind and year and by territory. Counted by the database; access as each says."""
+"""Statistics of works by kind, year and territory, aggregated in the database."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ from portal.works.models import SubmittedWork, Work, WorksList
 
 @dataclass(frozen=True)
 class WorksFigures:
-    """Works by kind and year of first publication (None: not known), and by territory.
+    """Counts of works by kind and year of first publication (None if unknown), and by territory.
 
-    A work counts in each territory it names; ``worldwide`` name the whole world, ``silent`` none at
-    all. A work that two members list counts for each of them.
+    A work counts in each territory that it names. ``worldwide`` counts works that name the whole world, and
+    ``silent`` those that name no territory. A work listed by two members counts twice.
     """
 
     kinds: Mapping[Kind, Mapping[int | None, int]]
@@ -40,17 +40,17 @@ class WorksFigures:
 
 @db.cached_query
 def of_campaign(session: Session, campaign_id: str) -> WorksFigures:
-    """The works of the latest submissions of those who take part. Access is the caller's."""
+    """Count the works in the participants' current submissions. The caller checks access."""
     return of_submissions(session, list(standing(session, campaign_id).values()))
 
 
 def of_submissions(session: Session, ids: Sequence[str]) -> WorksFigures:
-    """The works of these submissions. Access is the caller's."""
+    """Count the works in these submissions. The caller checks access."""
     return _counted(_rows(session, SubmittedWork, SubmittedWork.submission_id.in_(ids)) if ids else ())
 
 
 def of_member(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorksFigures:
-    """The works of the member's own draft. Raises `NotFound` for everybody else, staff too."""
+    """Count the works in the member's own draft. Raise `NotFound` for anyone else, including staff."""
     require_permission(act, Permission.works_read, member_id=member_id)
     if act.member_id is None and act.person_id is not None:
         raise NotFound
@@ -60,16 +60,16 @@ def of_member(session: Session, act: Actor, *, campaign_id: str, member_id: str)
 
 @db.cached_query
 def _of_draft(session: Session, campaign_id: str, member_id: str) -> WorksFigures:
-    own = sa.select(WorksList.id).where(
+    list_ids = sa.select(WorksList.id).where(
         WorksList.campaign_id == campaign_id, WorksList.member_id == member_id
     )
-    return _counted(_rows(session, Work, Work.list_id.in_(own)))
+    return _counted(_rows(session, Work, Work.list_id.in_(list_ids)))
 
 
 def _rows(
     session: Session, table: type[Work | SubmittedWork], where: sa.ColumnElement[bool]
 ) -> Iterable[tuple[str, int | None, str, int]]:
-    """Kind, year, territories as stored, how many: one statement, however many works there are."""
+    """Return (kind, year, stored territories, count) rows from a single aggregate query."""
     columns = (table.kind, table.year, table.territories)
     query = sa.select(*columns, sa.func.count()).where(where).group_by(*columns)
     return session.execute(query).tuples()
@@ -84,5 +84,5 @@ def _counted(rows: Iterable[tuple[str, int | None, str, int]]) -> WorksFigures:
         territories.update(dict.fromkeys(codes.split(), number))
         silent += 0 if codes else number
     worldwide = territories.pop(WORLD, 0)
-    # Kinds in their own order, so that the same kind stands at the same place in every picture.
+    # Use enum order, so that each kind has the same position in every chart.
     return WorksFigures({kind: kinds[kind] for kind in Kind if kind in kinds}, territories, worldwide, silent)

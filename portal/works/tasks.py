@@ -1,8 +1,7 @@
-"""Files with works, read and put into the list by the worker while whoever asked waits or goes: errands.
+"""Background tasks that import, deduplicate and submit long works lists.
 
-Files to take along are in `exports`.
-
-What is asked for is checked when it is asked for, and again by the use case that changes something.
+Export tasks are in `portal.works.exports`. A request is checked when its task is enqueued, and again by the
+service function that makes the change.
 """
 
 from __future__ import annotations
@@ -43,7 +42,7 @@ _READING: Final = (
 )
 
 
-# --- reading a file -------------------------------------------------------------------------------
+# --- Reading a file ---
 
 
 def ask_read(
@@ -56,15 +55,18 @@ def ask_read(
     given: str,
     wanted: Wanted | None = None,
 ) -> str:
-    """Have the passing file *given* (its digest) read, as *wanted*; the errand's id. Leads to the preview."""
+    """Enqueue reading the temporary file with digest *given*, and return the task ID.
+
+    *wanted* holds the import options. The finished task links to the preview.
+    """
     require_permission(act, Permission.works_upload, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
-    how = (wanted or Wanted()).as_json()
+    options = (wanted or Wanted()).as_json()
     return tasks.ask(
         session,
         act,
         kind=READ,
-        key=f"{READ}:{campaign_id}:{member_id}:{given}:{digest_of(how)}",
+        key=f"{READ}:{campaign_id}:{member_id}:{given}:{digest_of(options)}",
         title=msg("Read “%(name)s”", name=file_name),
         steps=_READING,
         payload={
@@ -72,7 +74,7 @@ def ask_read(
             "member_id": member_id,
             "file_name": file_name,
             "file": given,
-            "wanted": how,
+            "wanted": options,
         },
         onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
         given=given,
@@ -80,33 +82,34 @@ def ask_read(
 
 
 def reader(files: Files) -> Work:
-    """Reads a file whole, and puts its rows aside bit by bit; the last step makes them a preview."""
+    """Return the task handler that parses a file, stages its rows in batches and saves the preview."""
 
     def read(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
-        # New each time: a worker taken for dead may still put rows aside. What is left over is swept.
+        # Use a new ID for each attempt: a worker presumed dead may still be staging rows. Leftovers are
+        # cleaned up later.
         upload_id = new_id()
-        here = {"campaign_id": payload["campaign_id"], "member_id": payload["member_id"]}
+        scope = {"campaign_id": payload["campaign_id"], "member_id": payload["member_id"]}
         data = files.get(payload["file"])
-        known = db.read(uploads.remembered, act, member_id=here["member_id"])
+        saved_columns = db.read(uploads.remembered, act, member_id=scope["member_id"])
         try:
-            wanted = spreadsheet.wanted_from(payload["wanted"], known)
-            result, compared = _read(act, here, data, wanted, upload_id, progress)
+            options = spreadsheet.wanted_from(payload["wanted"], saved_columns)
+            result, compared = _read(act, scope, data, options, upload_id, progress)
         except (PortalError, tasks.Stopped):
             db.run(uploads.unstage, act, upload_id=upload_id)
             raise
 
         def last(session: Session, act: Actor) -> LazyMessage:
-            kept = uploads.keep_upload(
+            upload = uploads.keep_upload(
                 session,
                 act,
-                **here,
+                **scope,
                 file_name=payload["file_name"],
                 data=data,
                 result=result,
                 compared=compared,
                 staged=upload_id,
             )
-            return _what_was_read(kept.rows, kept.left_out)
+            return _what_was_read(upload.rows, upload.left_out)
 
         return TaskResult(last)
 
@@ -114,7 +117,7 @@ def reader(files: Files) -> Work:
 
 
 def _read(
-    act: Actor, here: Mapping[str, str], data: bytes, wanted: Wanted, upload_id: str, progress: Progress
+    act: Actor, scope: Mapping[str, str], data: bytes, wanted: Wanted, upload_id: str, progress: Progress
 ) -> tuple[spreadsheet.ReadResult, uploads.Compared]:
     def checked(done: int, total: int) -> None:
         if done == 0:
@@ -127,7 +130,7 @@ def _read(
     except spreadsheet.ReadError as error:
         raise _with_place(error) from error
     progress.step(2)
-    compared = db.read(uploads.compare, act, **here, result=result, told=progress)
+    compared = db.read(uploads.compare, act, **scope, result=result, told=progress)
     progress.step(3)
     count = len(result.rows)
     for first in range(0, count, uploads.BATCH):
@@ -145,11 +148,11 @@ def _read(
 
 
 def _with_place(error: spreadsheet.ReadError) -> PortalError:
-    """The refusal with its place in the sentence: here is no form that could show it beside."""
+    """Add the line number to the error's message, as a task has no form to display it in."""
     if not error.line:
         return error
-    said = msg("%(what)s (line %(line)s)", what=error.sentence, line=error.line)
-    return spreadsheet.ReadError(said, line=error.line, column=error.column)
+    message = msg("%(what)s (line %(line)s)", what=error.sentence, line=error.line)
+    return spreadsheet.ReadError(message, line=error.line, column=error.column)
 
 
 def _what_was_read(rows: int, left_out: int) -> LazyMessage:
@@ -164,18 +167,18 @@ def _what_was_read(rows: int, left_out: int) -> LazyMessage:
     return msg("%(first)s %(second)s", first=read, second=left)
 
 
-# --- the same file with what is wrong in it -------------------------------------------------------
+# --- Error report ---
 
 
 def ask_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
-    """Have the waiting file written with a column of remarks; the errand's id."""
-    found = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id, most=0).upload
+    """Enqueue writing the pending upload with an extra column of errors, and return the task ID."""
+    upload = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id, most=0).upload
     return tasks.ask(
         session,
         act,
         kind=REMARKS,
-        key=f"{REMARKS}:{found.id}:{act.language}",
-        title=msg("“%(name)s” with a column that says what is wrong", name=found.file_name),
+        key=f"{REMARKS}:{upload.id}:{act.language}",
+        title=msg("“%(name)s” with a column that says what is wrong", name=upload.file_name),
         steps=(Step(msg("Write the file")),),
         payload={"campaign_id": campaign_id, "member_id": member_id},
         onward=NextLink(f"/campaigns/{campaign_id}/works/preview", msg("Look at the preview")),
@@ -183,42 +186,46 @@ def ask_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: st
 
 
 def remarker(files: Files) -> Work:
-    """Writes the file that waits now."""
+    """Return the task handler that writes the error report for the currently pending upload."""
 
     def remark(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
         progress.step(0)
-        found = db.read(uploads.preview, act, **payload)
+        preview = db.read(uploads.preview, act, **payload)
         _upload, data = db.read(uploads.file_of, act, **payload)
         if data is None:
-            data = files.get(found.upload.file_digest)
-        made = error_report.write(data, found.how, found.mapping.row, found.problems, act.language)
-        file = File(files.put(made.data), made.named(found.upload.file_name), made.mimetype, len(made.data))
-        said = msg_plural("The file has %(n)s remark.", "The file has %(n)s remarks.", found.problem_count)
-        return TaskResult(lambda _session, _act: said, file)
+            data = files.get(preview.upload.file_digest)
+        report = error_report.write(data, preview.how, preview.mapping.row, preview.problems, act.language)
+        file = File(
+            files.put(report.data), report.named(preview.upload.file_name), report.mimetype, len(report.data)
+        )
+        message = msg_plural(
+            "The file has %(n)s remark.", "The file has %(n)s remarks.", preview.problem_count
+        )
+        return TaskResult(lambda _session, _act: message, file)
 
     return remark
 
 
-# --- confirming it --------------------------------------------------------------------------------
+# --- Confirming an upload ---
 
 
 def ask_confirm(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, shown: str, add: bool
 ) -> str | None:
-    """Have a large upload put into the list; the errand's id, or None where it is small (nothing is asked).
+    """Enqueue confirming a large upload and return the task ID. For a small one, just return None.
 
-    *shown* and *add* as in `uploads.confirm_upload`, which looks again.
+    *shown* and *add* are as in `uploads.confirm_upload`, which repeats the checks.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    found = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
-    if found.rows <= spreadsheet.SMALL_ROWS:
+    upload = uploads.preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
+    if upload.rows <= spreadsheet.SMALL_ROWS:
         return None
     return tasks.ask(
         session,
         act,
         kind=CONFIRM,
         key=f"{CONFIRM}:{campaign_id}:{member_id}:{shown}:{add}",
-        title=msg("Put the works of “%(name)s” into your list", name=found.file_name),
+        title=msg("Put the works of “%(name)s” into your list", name=upload.file_name),
         steps=(Step(msg("Put the works into your list")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "shown": shown, "add": add},
         onward=NextLink(f"/campaigns/{campaign_id}/works", msg("To your works")),
@@ -226,7 +233,7 @@ def ask_confirm(
 
 
 def confirm(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
-    """All in the last step: the rows are in the database already."""
+    """Confirm an upload entirely in the final transaction, as its rows are already staged."""
     progress.step(0)
 
     def last(session: Session, act: Actor) -> LazyMessage:
@@ -249,11 +256,11 @@ def confirm(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> Task
     return TaskResult(last)
 
 
-# --- works that may stand twice -------------------------------------------------------------------
+# --- Duplicate detection ---
 
 
 def ask_look(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
-    """Have the member's long list looked through for works that stand twice; the errand's id."""
+    """Enqueue a scan of the member's long list for duplicates, and return the task ID."""
     require_permission(act, Permission.works_edit, member_id=member_id)
     campaigns.require_joined(session, campaign_id, member_id)
     return tasks.ask(
@@ -269,26 +276,26 @@ def ask_look(session: Session, act: Actor, *, campaign_id: str, member_id: str) 
 
 
 def look(act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
-    """Looks a list through; the last step keeps what was found."""
+    """Scan a list for duplicates. The final transaction saves the results."""
     progress.step(0)
-    found = db.read(duplicates.look_through, act, **payload)
+    scan = db.read(duplicates.look_through, act, **payload)
 
     def last(session: Session, _act: Actor) -> LazyMessage:
-        duplicates.keep_found(session, found)
-        return msg_plural("%(n)s pair was found.", "%(n)s pairs were found.", len(found.pairs))
+        duplicates.keep_found(session, scan)
+        return msg_plural("%(n)s pair was found.", "%(n)s pairs were found.", len(scan.pairs))
 
     return TaskResult(last)
 
 
-# --- submitting -----------------------------------------------------------------------------------
+# --- Submitting ---
 
 
 def ask_submit(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, consent: str, shown: int
 ) -> str | None:
-    """Have a long list submitted; the errand's id, or None where it is short (nothing is asked).
+    """Enqueue submitting a long list and return the task ID. For a short one, just return None.
 
-    The rest as in `submissions.submit`, which looks again.
+    The parameters are as in `submissions.submit_list`, which repeats the checks.
     """
     require_permission(act, Permission.works_submit, member_id=member_id)
     if (
@@ -309,13 +316,13 @@ def ask_submit(
 
 
 def submit(_act: Actor, payload: Mapping[str, Any], progress: Progress) -> TaskResult:
-    """All in the last step: a submission is there whole, or not at all."""
+    """Submit a list entirely in the final transaction, so that the submission is atomic."""
     progress.step(0)
     return TaskResult(lambda session, act: submitted(submissions.submit(session, act, **payload)))
 
 
 def submitted(found: SubmissionView) -> LazyMessage:
-    """What is said of a new submission."""
+    """Return the confirmation message for a new submission."""
     return msg_plural(
         "%(n)s work is submitted, as submission %(number)s.",
         "%(n)s works are submitted, as submission %(number)s.",
