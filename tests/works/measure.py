@@ -1,7 +1,8 @@
-"""``make measure-works``: how long a list of 100,000 works takes, beside python-calamine only reading the file.
+"""Benchmark importing 100,000 works (``make measure-works``) against python-calamine's read time.
 
-Processor time of this process and its children, so that it can be compared on a busy machine; a workbook is
-made, read, compared with an empty list, put aside, confirmed and submitted, on SQLite in a temporary folder.
+It measures the CPU time of this process and its children, so that results are comparable on a busy machine. A
+workbook is generated, read, compared with an empty list, staged, confirmed and submitted, on SQLite in a
+temporary directory.
 """
 
 import io
@@ -63,14 +64,14 @@ FOUND = "have it found (nobody waits for it)"
 
 
 def isbn(chance: random.Random) -> str:
-    """A number of one of four publishers, with its check digit."""
+    """Return a random valid ISBN of one of four publishers."""
     digits = "9784" + chance.choice(("088", "063", "09", "04"))
     digits += "".join(chance.choice("0123456789") for _ in range(12 - len(digits)))
     return digits + str(-sum(int(d) * (3 if n % 2 else 1) for n, d in enumerate(digits)) % 10)
 
 
 def workbook(rows: int = ROWS) -> bytes:
-    """A list as a publisher might have it; the same each time."""
+    """Generate a reproducible workbook that resembles a publisher's list."""
     chance, out = random.Random(7), io.BytesIO()
 
     def text(signs: str, least: int, most: int) -> str:
@@ -94,13 +95,13 @@ def workbook(rows: int = ROWS) -> bytes:
 
 
 def spent() -> float:
-    """Seconds of processor time so far, those of ended children too."""
-    both = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
-    return sum(one.ru_utime + one.ru_stime for one in both)
+    """Return the CPU seconds used so far, including those of terminated child processes."""
+    usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
+    return sum(usage.ru_utime + usage.ru_stime for usage in usages)
 
 
 class Measured:
-    """The seconds of each step, of several rounds; each round has its own ``unit``, for machines are not steady."""
+    """The seconds per step over several rounds. Each round has its own baseline, as machine speed varies."""
 
     def __init__(self) -> None:
         self.rounds: list[tuple[float, dict[str, float]]] = []
@@ -108,66 +109,66 @@ class Measured:
 
     @contextmanager
     def __call__(self, what: str) -> Iterator[None]:
-        begun = spent()
+        started = spent()
         yield
-        self.steps[what] = spent() - begun
+        self.steps[what] = spent() - started
 
     def close(self, unit: float) -> None:
-        """The round is over; *unit* is the time that only reading the file took just before and after it."""
+        """End the round. *unit* is the baseline read time, measured just before and after it."""
         self.rounds.append((unit, self.steps))
         self.steps = {}
 
     def line(self, what: str, *steps: str) -> str:
-        """The median of the rounds in seconds and as a multiple of the unit, with the least and the most."""
+        """Format the median in seconds and as a multiple of the baseline, with the range."""
         took = [sum(done[step] for step in steps or [what]) for _, done in self.rounds]
-        times = [one / unit for one, (unit, _) in zip(took, self.rounds, strict=True)]
+        times = [seconds / unit for seconds, (unit, _) in zip(took, self.rounds, strict=True)]
         middle = f"{statistics.median(took):7.2f} s{statistics.median(times):7.2f} ×"
         return f"{what:46}{middle}   ({min(times):.2f} to {max(times):.2f})"
 
 
 def read_only(data: bytes) -> list[float]:
-    """What the times are multiples of: three readings by python-calamine alone."""
+    """Return the baseline: the times of three reads by python-calamine alone."""
     times = []
     for _ in range(3):
-        begun = spent()
+        started = spent()
         python_calamine.CalamineWorkbook.from_filelike(io.BytesIO(data)).get_sheet_by_index(0).to_python()
-        times.append(spent() - begun)
+        times.append(spent() - started)
     return times
 
 
 def imported(stage: Stage, data: bytes, measured: Measured) -> None:
-    """Read, look, confirm, submit: each step as the worker does it."""
-    act, here = stage.one, stage.here(stage.one)
+    """Time reading, comparing, confirming and submitting, each as the worker does it."""
+    act, scope = stage.one, stage.here(stage.one)
     with measured(READ):
         result = spreadsheet.read(data)
     with measured(COMPARE):
-        compared = db.read(uploads.compare, act, **here, result=result)
+        compared = db.read(uploads.compare, act, **scope, result=result)
     upload, count = new_id(), len(result.rows)
     with measured(ASIDE):
         for first in range(0, count, uploads.BATCH):
             last = min(first + uploads.BATCH, count)
             db.run(uploads.stage, act, upload_id=upload, pairs=compared.pairs, first=first, last=last)
-        kept = db.run(
-            uploads.keep_upload, act, **here, file_name="works.xlsx", data=data, result=result,
+        saved = db.run(
+            uploads.keep_upload, act, **scope, file_name="works.xlsx", data=data, result=result,
             compared=compared, staged=upload,
         )  # fmt: skip
     with measured(LIST):
-        db.run(uploads.confirm_upload, act, **here, shown=kept.id)
+        db.run(uploads.confirm_upload, act, **scope, shown=saved.id)
     with measured(SUBMIT):
-        found = db.run(works.submit, act, **here, consent="public")
+        submission = db.run(works.submit, act, **scope, consent="public")
     with measured(FOUND):
-        db.run(search.index_submission, act, submission_id=found.id)
+        db.run(search.index_submission, act, submission_id=submission.id)
 
 
 def looked_at(stage: Stage, measured: Measured) -> None:
-    """Pages of the list as its member asks for them."""
-    for asked in LOOKS:
-        with measured(f"page {asked or ''}"):
-            db.read(works.rows, stage.one, **stage.here(stage.one), **asked)
+    """Time the member's page queries on the list."""
+    for query in LOOKS:
+        with measured(f"page {query or ''}"):
+            db.read(works.rows, stage.one, **stage.here(stage.one), **query)
 
 
 def once(data: bytes, measured: Measured) -> None:
-    """One round in a database of its own."""
+    """Run one round in a fresh database."""
     before = read_only(data)
     with tempfile.TemporaryDirectory() as folder:
         database = db.Database(f"sqlite:///{Path(folder) / 'measured.db'}")
@@ -182,7 +183,7 @@ def once(data: bytes, measured: Measured) -> None:
 
 
 def main(prepare: Callable[[], bytes] = workbook, rounds: int = 3) -> int:
-    """Print the table."""
+    """Run the benchmark and print the results."""
     load_models()
     data, measured = prepare(), Measured()
     for _ in range(rounds):
@@ -196,10 +197,10 @@ def main(prepare: Callable[[], bytes] = workbook, rounds: int = 3) -> int:
         print(measured.line(whole, *steps))
     for other in list(measured.rounds[0][1])[5:]:
         print(measured.line(f"  {other}", other))
-    most = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / (
+    peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / (
         1 << 10 if sys.platform != "darwin" else 1 << 20
     )
-    print(f"At most {most:.0f} MB of memory, the workbook and this measuring included")
+    print(f"At most {peak_mb:.0f} MB of memory, the workbook and this measuring included")
     return 0
 
 

@@ -1,4 +1,4 @@
-"""A campaign with two members that take part, one asked, one stranger; and how they act."""
+"""A test campaign with two participants, an invited member and an uninvited one, and helpers."""
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -20,7 +20,11 @@ ROCKET = WorkRow("潮騒ロケット", kind=Kind.tv, published="2021")
 
 @dataclass(frozen=True)
 class Stage:
-    """Who acts: ``one`` and ``other`` have joined, ``asked`` has not answered, ``stranger`` was never asked."""
+    """The actors of a works test.
+
+    ``one`` and ``other`` have joined, ``asked`` has not answered its invitation, and the fourth member was
+    never invited.
+    """
 
     campaign_id: str
     one: Actor
@@ -48,20 +52,22 @@ class Stage:
 
 def set_stage() -> Stage:
     members = [new_id() for _ in range(4)]
-    acts = [make_act(*MEMBER_ROLES, member_id=one, at=AT) for one in members]
-    made = Stage(new_id(), *acts, make_act(Role.case_manager, at=AT))
+    acts = [make_act(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
+    scenario = Stage(new_id(), *acts, make_act(Role.case_manager, at=AT))
 
     def rows(session, _act) -> None:
-        for act in (*acts, made.staff):
+        for act in (*acts, scenario.staff):
             insert(session, "person", id=act.person_id)
         insert(
-            session, "campaign", id=made.campaign_id, title={"en": "Case", "ja": "案件"}, addressee={"names": {"en": "X"}},
+            session, "campaign", id=scenario.campaign_id, title={"en": "Case", "ja": "案件"}, addressee={"names": {"en": "X"}},
             summary={}, order_rule="gojuon",
         )  # fmt: skip
         for member, state in zip(members, ("joined", "joined", "invited", None), strict=True):
             insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
             if state:
-                insert(session, "participation", campaign_id=made.campaign_id, member_id=member, state=state)
+                insert(
+                    session, "participation", campaign_id=scenario.campaign_id, member_id=member, state=state
+                )
 
-    db.run(rows, made.staff)
-    return made
+    db.run(rows, scenario.staff)
+    return scenario

@@ -1,4 +1,4 @@
-"""Workbooks for tests: good ones by xlsxwriter, hostile ones part by part."""
+"""Build test workbooks: valid ones with xlsxwriter, and malformed or malicious ones from raw parts."""
 
 import io
 import zipfile
@@ -46,7 +46,7 @@ HEAD = f'<row r="1">{cell("A1", "Title")}</row>'
 def by_hand(
     rows: str = HEAD, *, extra: dict[str, bytes | str] | None = None, sheet_xml: str | None = None
 ) -> bytes:
-    """A minimal workbook with these rows (XML) and *extra* parts."""
+    """Build a minimal workbook from these XML rows and *extra* parts."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as archive:
         parts = {
@@ -63,7 +63,7 @@ def by_hand(
 
 
 def workbook(*sheets: list[list[object]], hidden: tuple[int, ...] = ()) -> bytes:
-    """A workbook as a spreadsheet program writes it."""
+    """Build a workbook as a spreadsheet program would write it."""
     out = io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True, "default_date_format": "yyyy-mm-dd"}) as book:
         pages = [book.add_worksheet() for _ in sheets]
@@ -80,7 +80,7 @@ def workbook(*sheets: list[list[object]], hidden: tuple[int, ...] = ()) -> bytes
 
 
 def rows(*some: list[str]) -> str:
-    """Rows of an XLSX sheet, all of text."""
+    """Return the XML of XLSX rows that contain only text cells."""
     return "".join(
         f'<row r="{r}">' + "".join(cell(f"{chr(65 + c)}{r}", text) for c, text in enumerate(texts)) + "</row>"
         for r, texts in enumerate(some, start=1)
@@ -88,7 +88,7 @@ def rows(*some: list[str]) -> str:
 
 
 def zipped(parts: dict[str, bytes | str], method: int = zipfile.ZIP_DEFLATED) -> bytes:
-    """Any ZIP file."""
+    """Build a ZIP archive of arbitrary parts."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", method) as archive:
         for name, content in parts.items():
@@ -108,7 +108,7 @@ ODS = "application/vnd.oasis.opendocument.spreadsheet"
 def ods(
     *sheets: str, styles: str = "", extra: dict[str, bytes | str] | None = None, kind: str = ODS
 ) -> bytes:
-    """An OpenDocument spreadsheet of these sheets (XML, see `ods_sheet`)."""
+    """Build an OpenDocument spreadsheet from these XML sheets (see `ods_sheet`)."""
     content = (
         f'<?xml version="1.0" encoding="UTF-8"?><office:document-content {NAMESPACES}>'
         f"<office:automatic-styles>{styles}</office:automatic-styles><office:body><office:spreadsheet>"
@@ -118,7 +118,7 @@ def ods(
 
 
 def ods_sheet(*some: list[str], name: str = "Works", about: str = "") -> str:
-    """A sheet of an OpenDocument spreadsheet; a text that begins with ``<table:`` is a cell by itself."""
+    """Return an OpenDocument sheet's XML. Text that starts with ``<table:`` is used as raw cell XML."""
     return (
         f'<table:table table:name="{name}" {about}>'
         + "".join(f"<table:table-row>{''.join(map(ods_cell, texts))}</table:table-row>" for texts in some)
