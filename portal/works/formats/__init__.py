@@ -1,1 +1,1 @@
-"""File formats in and out."""
+"""Import and export file formats for works lists."""

@@ -1,7 +1,7 @@
-"""What a column holds whose name says nothing: told by its values. Pure.
+"""Guess a column's field from its values when its header is missing or unknown.
 
-A guess is shown as one and can be corrected; so it is made only where nearly every value fits, and never
-for a column that has been found by its name.
+Guesses are marked as such and the user can correct them. A guess is made only if nearly every value fits, and
+never for a column that was recognised by its header.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from portal.works.fields.columns import TITLES, Column, ColumnMapping
 from portal.works.fields.identifiers import Scheme
 
 SAMPLE: Final = 300
-"""Values of a column that are looked at."""
+"""Number of values inspected per column."""
 ENOUGH: Final = 0.9
-"""So many of them must fit."""
+"""The fraction of values that must fit."""
 
 _KANA = re.compile(r"[ァ-ヺー・ぁ-ゖ゛゜ｦ-ﾟ\s0-9０-９]*[ァ-ヺぁ-ゖｦ-ﾟ][ァ-ヺー・ぁ-ゖ゛゜ｦ-ﾟ\s0-9０-９!！?？]*")
 _FULL_DATE = re.compile(r".*[0-9]{4}.*[-/.年].*[0-9]{1,2}.*")
@@ -34,65 +34,66 @@ _CHECKED: Final = (
     Column.isni,
     Column.gtin,
 )
-"""Schemes whose check character tells their numbers from others; ISBN before GTIN, which is every EAN."""
+"""Schemes that can be recognised by their check character. ISBN precedes GTIN, which matches any EAN."""
 
 
 def by_values(
     mapping: ColumnMapping, columns: Sequence[Sequence[str]], apart: frozenset[int] = frozenset()
 ) -> ColumnMapping:
-    """*mapping* with the columns that are told by their values, where no other column holds the same.
+    """Return *mapping* extended with guesses for fields that no other column holds.
 
-    Those at the places *apart* are not looked at: somebody has said that nothing is to be read from them.
-
-    Where no name says which column holds titles, it is the one whose texts differ most from row to row.
+    Positions in *apart* are skipped, because the user chose to ignore them. If no header names a title
+    column, the column with the most varied texts is taken as the title.
     """
-    found = list(mapping.columns)
+    fields = list(mapping.columns)
     guessed = set(mapping.guessed)
-    for place, column in enumerate(found):
-        if column is None and place not in apart:
-            one = _told(_values(columns[place], mapping.row), frozenset(c for c in found if c))
-            if one is not None:
-                found[place] = one
-                guessed.add(place)
+    for position, column in enumerate(fields):
+        if column is None and position not in apart:
+            guess = _told(_values(columns[position], mapping.row), frozenset(c for c in fields if c))
+            if guess is not None:
+                fields[position] = guess
+                guessed.add(position)
     if not mapping.has_title:
-        free = [place for place, column in enumerate(found) if column is None and place not in apart]
-        variety = {place: _variety(_values(columns[place], mapping.row)) for place in free}
-        best = max(free, key=lambda place: (variety[place], -place), default=None)
+        free = [
+            position for position, column in enumerate(fields) if column is None and position not in apart
+        ]
+        variety = {position: _variety(_values(columns[position], mapping.row)) for position in free}
+        best = max(free, key=lambda position: (variety[position], -position), default=None)
         if best is not None and variety[best]:
-            found[best] = Column.title_main
+            fields[best] = Column.title_main
             guessed.add(best)
-    return replace(mapping, columns=tuple(found), guessed=frozenset(guessed))
+    return replace(mapping, columns=tuple(fields), guessed=frozenset(guessed))
 
 
 def without_names(columns: Sequence[Sequence[str]]) -> ColumnMapping:
-    """What the columns of a table without column names hold."""
+    """Guess the mapping of a table that has no header row."""
     return by_values(ColumnMapping(-1, tuple("" for _ in columns), tuple(None for _ in columns)), columns)
 
 
-def _values(column: Sequence[str], head: int) -> list[str]:
-    return [text.strip() for text in column[head + 1 : head + 1 + SAMPLE] if text.strip()]
+def _values(column: Sequence[str], header_row: int) -> list[str]:
+    return [text.strip() for text in column[header_row + 1 : header_row + 1 + SAMPLE] if text.strip()]
 
 
 def _variety(values: Sequence[str]) -> float:
-    """How many different values with letters there are, as a part of all."""
+    """Return the number of distinct values that contain letters, as a fraction of all values."""
     return len({text for text in values if any(char.isalpha() for char in text)}) / max(1, len(values))
 
 
-def _told(values: Sequence[str], taken: frozenset[Column]) -> Column | None:
+def _told(values: Sequence[str], used: frozenset[Column]) -> Column | None:
     if len(values) < 2:
         return None
     for column in _CHECKED:
-        if column not in taken and Scheme(column.value) and _most(values, _is_checked(column)):
+        if column not in used and Scheme(column.value) and _most(values, _is_checked(column)):
             return column
-    if Column.url not in taken and _most(values, lambda text: text.startswith(("http://", "https://"))):
+    if Column.url not in used and _most(values, lambda text: text.startswith(("http://", "https://"))):
         return Column.url
-    if Column.published not in taken and _most(
+    if Column.published not in used and _most(
         values, lambda text: bool(_fits(rules.day, text)) and _is_date(text)
     ):
         return Column.published
-    if Column.kind not in taken and _most(values, lambda text: _fits(rules.kind, text) is not None):
+    if Column.kind not in used and _most(values, lambda text: _fits(rules.kind, text) is not None):
         return Column.kind
-    if Column.reading not in taken and any(title in taken for title in TITLES) and _most(values, _is_kana):
+    if Column.reading not in used and any(title in used for title in TITLES) and _most(values, _is_kana):
         return Column.reading
     return None
 
@@ -103,8 +104,8 @@ def _most(values: Sequence[str], fits: Callable[[str], bool]) -> bool:
 
 def _is_checked(column: Column) -> Callable[[str], bool]:
     def fits(text: str) -> bool:
-        found = _fits(lambda given: rules.identifiers(column, given), text)
-        return bool(found) and found[0].checked
+        identifiers = _fits(lambda cell: rules.identifiers(column, cell), text)
+        return bool(identifiers) and identifiers[0].checked
 
     return fits
 

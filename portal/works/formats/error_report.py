@@ -1,4 +1,4 @@
-"""The file that somebody gave, with a column more that says what is wrong in each row. Pure."""
+"""Write an import error report: the uploaded file with an extra column of each row's errors."""
 
 from __future__ import annotations
 
@@ -17,31 +17,32 @@ HEADING: Final = msg("To mend")
 
 @dataclass(frozen=True)
 class Remarked:
-    """A file to take along."""
+    """An error report as a file to download."""
 
     data: bytes
     mimetype: str
     suffix: str
 
     def named(self, given: str) -> str:
-        """Its name, after that of the file it was made from."""
+        """Return the report's file name, derived from the uploaded file's name."""
         return f"{given.rpartition('.')[0] or given}.{self.suffix}"
 
 
 def write(
     data: bytes, how: ReadOptions, head: int, problems: Sequence[RowProblem], language: str
 ) -> Remarked:
-    """The table of *data*, read as *how* says, its remarks first in each row, in *language*.
+    """Copy the table in *data*, read with options *how*, adding a first column of errors in *language*.
 
-    *head* is the row of column names (-1: none). A workbook stays one; text keeps its separator and becomes
-    UTF-8 with a mark, which every spreadsheet shows right. No cell is a formula.
+    *head* is the index of the header row, or -1 if there is none. A workbook is written as XLSX. Text keeps
+    its separator and is written as UTF-8 with a BOM, which all spreadsheet programs display correctly. No
+    cell is written as a formula.
     """
     grid = open_table(data, how, max_rows=MAX_ROWS).grid
-    said: dict[int, list[str]] = {}
-    for one in problems:
-        place = f"{one.column}: " if one.column else ""
-        said.setdefault(one.line, []).append(place + one.sentence.render(language))
-    remarks = [" / ".join(said.get(line, ())) for line in grid.lines]
+    errors_by_line: dict[int, list[str]] = {}
+    for problem in problems:
+        prefix = f"{problem.column}: " if problem.column else ""
+        errors_by_line.setdefault(problem.line, []).append(prefix + problem.sentence.render(language))
+    remarks = [" / ".join(errors_by_line.get(line, ())) for line in grid.lines]
     if 0 <= head < len(remarks):
         remarks[head] = HEADING.render(language)
     if how.encoding in {"xlsx", "ods"}:
@@ -54,7 +55,7 @@ def write(
 
 
 def _rows(remarks: Sequence[str], grid: Grid) -> Iterable[tuple[str, ...]]:
-    """Each row with its remark, as long as it was: a cell too many is still one in the new file."""
+    """Prepend each row's errors, preserving its length so that an extra cell is still an error."""
     rows = zip(remarks, *grid.columns, strict=True)
     if not grid.lengths:
         return rows
@@ -78,7 +79,7 @@ def _workbook(remarks: Sequence[str], grid: Grid) -> bytes:
         marked = book.add_format({"bg_color": "#FCE4E4", "text_wrap": True})
         sheet.set_column(0, 0, 50)
         for number, row in enumerate(_rows(remarks, grid)):
-            for place, cell in enumerate(row):
+            for position, cell in enumerate(row):
                 if cell:
-                    sheet.write_string(number, place, harmless(cell), marked if place == 0 else None)
+                    sheet.write_string(number, position, harmless(cell), marked if position == 0 else None)
     return out.getvalue()

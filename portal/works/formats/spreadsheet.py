@@ -1,7 +1,8 @@
-"""Works lists as files: read, told what is what, checked; and written for spreadsheets. Pure.
+"""Import works lists from spreadsheets (column mapping, validation), and export them as CSV or XLSX.
 
-Reading never half-succeeds in silence: either the file cannot be read at all (`ReadError`, with the
-place), or every row is either among ``rows`` or named in ``problems``.
+An import never loses rows silently. Either the file cannot be read at all (`ReadError`, with the location),
+or every row is imported into ``rows`` or counted in ``left_out`` and, up to `MAX_PROBLEMS`, described in
+``problems``.
 """
 
 from __future__ import annotations
@@ -66,9 +67,9 @@ MAX_ROWS: Final = 100_000
 SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
 MAX_PROBLEMS: Final = 20_000
-"""Further problems are counted but not described: nobody reads them, and they would fill the memory."""
+"""Further errors are counted but not described: nobody would read them, and they would fill memory."""
 MAX_UNREAD: Final = 2_000
-"""So many rows can wait to be mended by hand; who has more mends the file."""
+"""Maximum number of invalid rows retained for manual fixing. With more, the user must fix the file."""
 
 
 NO_TITLES: Final = msg(
@@ -76,14 +77,15 @@ NO_TITLES: Final = msg(
     ja=HEADINGS[Column.title_main][1],
     en=HEADINGS[Column.title_main][0],
 )
-"""For whoever cannot be asked which column it is."""
+"""The error for callers that cannot prompt the user to choose the title column."""
 
 
 @dataclass(frozen=True)
 class RowProblem:
-    """Something wrong in a row, which is therefore not among the works.
+    """An error that keeps a row from being imported.
 
-    ``line`` counts from 1, ``column`` is its name in the file, ``holds`` what it holds (None: the whole row).
+    ``line`` is one-based, ``column`` is the header in the file, and ``holds`` is the column's field (None if
+    the error concerns the whole row).
     """
 
     line: int
@@ -92,13 +94,13 @@ class RowProblem:
     holds: Column | None = None
 
     def as_problem(self) -> FieldError:
-        """The problem as the whole portal reports them (in English where it is no page)."""
+        """Convert to a `FieldError`. Its location is in English, for use outside web pages."""
         return FieldError(f"line {self.line}, column {self.column}", self.sentence)
 
 
 @dataclass(frozen=True)
 class Unread:
-    """A row with something wrong, as its texts stand in the file, to be mended by hand."""
+    """The original cell texts of an invalid row, for the user to fix."""
 
     line: int
     cells: Mapping[Column, str]
@@ -106,10 +108,10 @@ class Unread:
 
 @dataclass(frozen=True)
 class Wanted:
-    """How somebody says a file is to be read; whatever is not said is found out.
+    """The user's options for reading a file. Anything unspecified is detected.
 
-    ``head`` is the row of the column names (from 0 among the rows with content; -1: there is none),
-    ``columns`` what the columns hold, by position, ``remembered`` what was said of other files.
+    ``head`` is the index of the header among the non-empty rows, or -1 if there is none. ``columns`` maps
+    positions to fields, and ``remembered`` holds the column choices saved from other files.
     """
 
     how: ReadOptions = field(default_factory=ReadOptions)
@@ -118,10 +120,12 @@ class Wanted:
     remembered: Remembered = field(default_factory=dict)
 
     def as_json(self) -> dict[str, Any]:
-        """What is said about this file, as JSON; `wanted_from` gives it back (but for what is remembered)."""
+        """Serialize the options, except ``remembered``. `import_options_from_json` is the inverse."""
         columns = None
         if self.columns is not None:
-            columns = [[place, column.value if column else None] for place, column in self.columns.items()]
+            columns = [
+                [position, column.value if column else None] for position, column in self.columns.items()
+            ]
         return {
             "how": [self.how.encoding, self.how.separator, self.how.sheet],
             "head": self.head,
@@ -130,20 +134,20 @@ class Wanted:
 
 
 def wanted_from(value: Mapping[str, Any], remembered: Remembered) -> Wanted:
-    """The `Wanted` of its JSON."""
+    """Deserialize the output of `WorksImportOptions.as_json`, adding the saved column choices."""
     columns = value["columns"]
     if columns is not None:
-        columns = {place: Column(column) if column else None for place, column in columns}
+        columns = {position: Column(column) if column else None for position, column in columns}
     return Wanted(ReadOptions(*value["how"]), value["head"], columns, remembered)
 
 
 @dataclass(frozen=True)
 class ReadResult:
-    """What a file holds.
+    """The result of reading a works file.
 
-    ``rows`` are the good ones; ``left_out`` is how many rows have problems and are not among them, of
-    which ``unread`` has the texts (of at most `MAX_UNREAD`). ``top`` are the first rows as they stand. Where
-    ``mapping`` has no column of titles nothing is read: somebody has to say which it is.
+    ``rows`` holds the valid rows. ``left_out`` counts the invalid ones, and ``unread`` has the texts of at
+    most `MAX_INVALID_ROWS` of them. ``top`` holds the first raw rows. If ``mapping`` has no title column, no
+    rows are read: the user must choose one.
     """
 
     rows: WorkColumns
@@ -157,35 +161,35 @@ class ReadResult:
 
 
 Told = Callable[[int, int], None]
-"""Told how many of how many rows are done, now and then."""
+"""Called periodically with the number of rows done and the total."""
 BLOCK: Final = 10_000
-"""Rows that are checked at once."""
+"""Rows validated per batch."""
 TOP: Final = 12
-"""Rows of a file that are shown as they stand."""
+"""Number of raw rows from the top of a file that the preview shows."""
 
 
 def silent(_done: int, _total: int) -> None:
-    """Tell nobody."""
+    """Discard a progress report."""
 
 
 def is_small(data: bytes) -> bool:
-    """Whether a file is read while one waits: at most 512 KB, and about 2,000 rows.
+    """Return True if a file can be read during a request: at most 512 KB and about 2,000 rows.
 
-    A workbook is looked through only as far as so many rows can reach: twelve cells take about a kilobyte.
+    A workbook is inspected only up to the size of that many rows, at about 1 KB per row of twelve cells.
     """
     if len(data) > SMALL_BYTES:
         return False
     if not data.startswith(b"PK"):
         return data.count(b"\n") + data.count(b"\r") // 2 <= SMALL_ROWS + 1
-    most = SMALL_ROWS << 10
+    max_size = SMALL_ROWS << 10
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            if sum(part.file_size for part in archive.infolist()) > most:
+            if sum(part.file_size for part in archive.infolist()) > max_size:
                 return False
             sheets = [n for n in archive.namelist() if n.startswith("xl/worksheets/") or n == "content.xml"]
-            return all(_rows_in(archive, name, most) <= SMALL_ROWS + 1 for name in sheets)
+            return all(_rows_in(archive, name, max_size) <= SMALL_ROWS + 1 for name in sheets)
     except (zipfile.BadZipFile, zlib.error, ValueError, OSError, EOFError, NotImplementedError, RuntimeError):
-        return True  # it cannot be read, which is said at once
+        return True  # The file is unreadable, so report that without starting a task.
 
 
 def _rows_in(archive: zipfile.ZipFile, name: str, most: int) -> int:
@@ -196,9 +200,9 @@ def _rows_in(archive: zipfile.ZipFile, name: str, most: int) -> int:
 
 @no_search_for_cycles()
 def read(data: bytes, told: Told = silent, wanted: Wanted | None = None) -> ReadResult:
-    """Read a works list: a table of any kind that `portal.lib.spreadsheets.reader` opens, at most 64 MB.
+    """Read a works list of at most 64 MB, in any format that `portal.lib.spreadsheets.reader` opens.
 
-    *told* hears how many rows are checked. Raises `ReadError` where it cannot be read at all.
+    *told* receives the progress in rows. Raise `ReadError` if the file cannot be read at all.
     """
     wanted = wanted or Wanted()
     table = open_table(data, wanted.how, max_rows=MAX_ROWS)
@@ -212,17 +216,17 @@ def read(data: bytes, told: Told = silent, wanted: Wanted | None = None) -> Read
     if total <= 0:
         last = table.grid.lines[mapping.row] if mapping.row >= 0 else 0
         raise ReadError(msg("There is no row below the column names."), line=last + 1, column=1)
-    found = _Found()
+    results = _Found()
     for start in range(first, first + total, BLOCK) if mapping.has_title else ():
         told(start - first, total)
-        _check(table.grid, mapping, slice(start, min(start + BLOCK, first + total)), found)
+        _check(table.grid, mapping, slice(start, min(start + BLOCK, first + total)), results)
     told(total, total)
     return ReadResult(
-        WorkColumns.joined(found.works),
-        tuple(found.problems),
-        tuple(found.unread),
+        WorkColumns.joined(results.works),
+        tuple(results.problems),
+        tuple(results.unread),
         mapping,
-        found.left_out,
+        results.left_out,
         table.how,
         table.sheets,
         table.grid.rows(0, TOP),
@@ -230,25 +234,29 @@ def read(data: bytes, told: Told = silent, wanted: Wanted | None = None) -> Read
 
 
 def _mapping(grid: Grid, wanted: Wanted) -> ColumnMapping:
-    """Which column holds what: as somebody says, as the names say, as the values say."""
+    """Map columns to fields by the user's choices, then by headers, then by values."""
     top = grid.rows(0, LOOK_AT)
     if wanted.head is None:
-        found = find_mapping(top, wanted.remembered)
-        if found is None:
-            found = column_detection.without_names(grid.columns)
+        mapping = find_mapping(top, wanted.remembered)
+        if mapping is None:
+            mapping = column_detection.without_names(grid.columns)
     elif wanted.head < 0:
-        found = column_detection.without_names(grid.columns)
+        mapping = column_detection.without_names(grid.columns)
     else:
-        head = min(wanted.head, len(top) - 1)
-        found = mapping_of(head, top[head], top[head - 1] if head else (), wanted.remembered)
+        header_row = min(wanted.head, len(top) - 1)
+        mapping = mapping_of(
+            header_row, top[header_row], top[header_row - 1] if header_row else (), wanted.remembered
+        )
     if wanted.columns is not None:
-        columns = tuple(wanted.columns.get(place) for place in range(len(found.names)))
-        return ColumnMapping(found.row, found.names, columns)
-    refused = {name for name, column in wanted.remembered.items() if column is None}
-    apart = frozenset(
-        place for place, name in enumerate(found.names) if name and normalize_header(name) in refused
+        columns = tuple(wanted.columns.get(position) for position in range(len(mapping.names)))
+        return ColumnMapping(mapping.row, mapping.names, columns)
+    ignored_names = {name for name, column in wanted.remembered.items() if column is None}
+    ignored_positions = frozenset(
+        position
+        for position, name in enumerate(mapping.names)
+        if name and normalize_header(name) in ignored_names
     )
-    return column_detection.by_values(found, grid.columns, apart)
+    return column_detection.by_values(mapping, grid.columns, ignored_positions)
 
 
 @dataclass
@@ -259,41 +267,41 @@ class _Found:
     left_out: int = 0
 
 
-def _check(grid: Grid, mapping: ColumnMapping, rows: slice, found: _Found) -> None:
-    """Read some rows, into *found*."""
+def _check(grid: Grid, mapping: ColumnMapping, rows: slice, results: _Found) -> None:
+    """Validate a slice of rows and add the results to the accumulator."""
     lines = grid.lines[rows]
     cells = {
-        column: grid.columns[place][rows]
-        for place, column in enumerate(mapping.columns)
+        column: grid.columns[index][rows]
+        for index, column in enumerate(mapping.columns)
         if column is not None
     }
     names = dict(reversed([(column, name) for name, column in mapping.taken]))
-    wrong: dict[int, list[RowProblem]] = {}
+    errors: dict[int, list[RowProblem]] = {}
 
-    def report(place: int, column: Column, sentence: LazyMessage) -> None:
+    def report(index: int, column: Column, sentence: LazyMessage) -> None:
         name = names.get(column) or HEADINGS[column][0]
-        wrong.setdefault(place, []).append(RowProblem(lines[place], name, sentence, column))
+        errors.setdefault(index, []).append(RowProblem(lines[index], name, sentence, column))
 
-    works, right = works_from(cells, lines, report)
+    works, valid = works_from(cells, lines, report)
     named = grid.lengths[mapping.row] if grid.lengths and mapping.row >= 0 else len(mapping.names)
-    for place, length in enumerate(grid.lengths[rows]):
-        if length > named and any(column[rows][place].strip() for column in grid.columns[named:]):
-            right[place] = False
-            wrong[place] = [RowProblem(lines[place], mapping.names[named - 1], _SURPLUS)]
-    if wrong:
-        found.left_out += len(wrong)
-        for place in sorted(wrong):
-            if len(found.problems) < MAX_PROBLEMS:
-                found.problems += wrong[place]
-            if len(found.unread) < MAX_UNREAD:
+    for index, length in enumerate(grid.lengths[rows]):
+        if length > named and any(column[rows][index].strip() for column in grid.columns[named:]):
+            valid[index] = False
+            errors[index] = [RowProblem(lines[index], mapping.names[named - 1], _SURPLUS)]
+    if errors:
+        results.left_out += len(errors)
+        for index in sorted(errors):
+            if len(results.problems) < MAX_PROBLEMS:
+                results.problems += errors[index]
+            if len(results.unread) < MAX_UNREAD:
                 texts = {
-                    column: column_cells[place]
+                    column: column_cells[index]
                     for column, column_cells in cells.items()
-                    if column_cells[place]
+                    if column_cells[index]
                 }
-                found.unread.append(Unread(lines[place], texts))
-        works = works.only(right)
-    found.works.append(works)
+                results.unread.append(Unread(lines[index], texts))
+        works = works.only(valid)
+    results.works.append(works)
 
 
 _SURPLUS: Final = msg(
@@ -302,40 +310,40 @@ _SURPLUS: Final = msg(
 )
 
 
-# --- writing --------------------------------------------------------------------------------------
+# --- Export ---
 
 _LIVE = re.compile(r"'*[=+\-@\t\r＝＋－＠]")
 
 
 def harmless(text: str) -> str:
-    """*text* so that no spreadsheet takes it for a formula: an apostrophe before ``=``, ``+``, ``-``, ``@``.
+    """Prevent formula (CSV) injection by putting an apostrophe before ``=``, ``+``, ``-`` or ``@``.
 
-    Reading such a file takes the apostrophe away again.
+    Importing the file removes the apostrophe again.
     """
     return "'" + text if _LIVE.match(text) else text
 
 
 def csv_file(rows: Iterable[Sequence[str | int]]) -> bytes:
-    """Any table as CSV for spreadsheets (UTF-8 with mark, CRLF), headings first; no live formulas."""
+    """Write any table, header row first, as CSV (UTF-8 with BOM, CRLF) with formulas escaped."""
     return _csv([harmless(cell) if isinstance(cell, str) else cell for cell in row] for row in rows)
 
 
 EXPORTED: Final = tuple(column for column in Column if column.value not in frozenset(Scheme))
-"""The columns of template and exports; single identifier schemes go into one column there."""
+"""The columns of the template and of exports. All identifier schemes share one column."""
 
 
 def template_csv(language: str) -> bytes:
-    """An empty works list to fill in: UTF-8 with a byte order mark, so that spreadsheets show it right."""
+    """Return an empty works list as CSV, with a UTF-8 BOM so that spreadsheets display it correctly."""
     return _csv([_headings(language)])
 
 
 def write_csv(rows: Sequence[WorkRow], language: str, told: Told = silent) -> bytes:
-    """The rows as CSV for spreadsheets (UTF-8 with mark, CRLF), no live formulas; `read` takes it back."""
+    """Write works as CSV (UTF-8 with BOM, CRLF, formulas escaped) that `read_works_file` can import."""
     return _csv(chain([_headings(language)], (_cells(row) for row in counted(rows, told))))
 
 
 def counted(rows: Sequence[WorkRow], told: Told) -> Iterator[WorkRow]:
-    """The rows, while *told* hears how many of them are taken."""
+    """Yield the rows, reporting progress to *told*."""
     for number, row in enumerate(rows):
         if number % 1_000 == 0:
             told(number, len(rows))
@@ -343,7 +351,7 @@ def counted(rows: Sequence[WorkRow], told: Told) -> Iterator[WorkRow]:
 
 
 def write_xlsx(rows: Sequence[WorkRow], language: str, told: Told = silent) -> bytes:
-    """The rows as a workbook; every cell is text, so nothing in it can be a formula."""
+    """Write works as a workbook. Every cell is text, so none can be a formula."""
     return workbook("works", _headings(language), (_cells(row) for row in counted(rows, told)))
 
 
@@ -357,7 +365,7 @@ def _cells(row: WorkRow) -> list[str]:
 
 
 def cells_of(row: WorkRow) -> Mapping[Column, str]:
-    """The texts of a work by the column of `EXPORTED`, as they are read back."""
+    """Return a work's cell texts for `EXPORTED_COLUMNS`, in a form that can be imported again."""
     return {
         Column.code: row.code,
         Column.title_main: row.title,
@@ -381,7 +389,9 @@ def cells_of(row: WorkRow) -> Mapping[Column, str]:
         Column.notice: row.notice,
         Column.reserved: {True: "yes", False: "no", None: ""}[row.reserved],
         Column.reservation: row.reservation,
-        Column.identifiers: " | ".join(f"{NAMES[one.scheme]} {one.value}" for one in row.identifiers),
+        Column.identifiers: " | ".join(
+            f"{NAMES[identifier.scheme]} {identifier.value}" for identifier in row.identifiers
+        ),
     }
 
 

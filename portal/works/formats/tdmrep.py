@@ -1,8 +1,8 @@
-"""Reservations of text and data mining in the form that programs read (TDMRep). Pure.
+"""Write machine-readable text and data mining reservations (TDMRep).
 
-W3C Community Group, *TDM Reservation Protocol*, final report of 10 May 2024
-(w3.org/community/reports/tdmrep/CG-FINAL-tdmrep-20240510): a file on each web server says for which of
-its paths mining is reserved, and names a policy (a profile of ODRL 2.2) with whom to ask.
+See W3C Community Group, *TDM Reservation Protocol*, final report of 10 May 2024
+(w3.org/community/reports/tdmrep/CG-FINAL-tdmrep-20240510). A file on each web server lists the paths for
+which mining is reserved, and links to a policy (a profile of ODRL 2.2) that names a contact.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from urllib.parse import quote, urlsplit
 from portal.core.i18n.messages import msg
 
 RULES: Final = ".well-known/tdmrep.json"
-"""Where on a server the rules are looked for; the report fixes it."""
+"""The path of the rules file on a server, as the report specifies."""
 POLICY: Final = "policies/tdm-policy.json"
-"""Where on a server the policy is; the rules name its address."""
+"""The path of the policy on a server. The rules link to it."""
 _ASCII: Final = "".join(map(chr, range(33, 127)))
 _HOST: Final = re.compile(r"[a-z0-9_]([a-z0-9._-]*[a-z0-9])?")
 
 
 @dataclass(frozen=True)
 class Holder:
-    """Who has to be asked; ``email`` may be empty."""
+    """The rights holder to ask for consent. ``email`` may be empty."""
 
     name: str
     email: str = ""
@@ -36,66 +36,70 @@ class Holder:
 
 @dataclass(frozen=True)
 class Site:
-    """One web server: ``origin`` as in ``https://works.example``, and the paths that are reserved there."""
+    """A web server's ``origin``, such as ``https://works.example``, and its reserved paths."""
 
     origin: str
     locations: tuple[str, ...]
 
     @property
     def folder(self) -> str:
-        """Its folder in the archive; a port stands behind an underscore, which every system takes."""
+        """The site's folder in the archive. An underscore precedes any port, as colons are not portable."""
         return self.origin.partition("://")[2].replace(":", "_")
 
 
 def sites(addresses: Iterable[str]) -> tuple[Site, ...]:
-    """The web servers of *addresses* in order; those that name no server are left out.
+    """Group URLs by web server, sorted by server. Skip those without a valid host.
 
-    Where a server is reached with and without TLS, it is one, and its policy is named with.
+    HTTP and HTTPS URLs of one server form a single site, whose policy URL uses HTTPS.
     """
-    found: dict[str, tuple[set[str], set[str]]] = {}
+    by_server: dict[str, tuple[set[str], set[str]]] = {}
     for address in addresses:
-        parted = _parted(address)
-        if parted is not None:
-            scheme, server, location = parted
-            schemes, locations = found.setdefault(server, (set(), set()))
+        parts = _parted(address)
+        if parts is not None:
+            scheme, server, location = parts
+            schemes, locations = by_server.setdefault(server, (set(), set()))
             schemes.add(scheme)
             locations.add(location)
     return tuple(
-        # Of several patterns that match, the first holds: the longest stand first.
-        Site(f"{max(schemes)}://{server}", tuple(sorted(locations, key=lambda one: (-len(one), one))))
-        for server, (schemes, locations) in sorted(found.items())
+        # The first matching pattern applies, so put the longest first.
+        Site(
+            f"{max(schemes)}://{server}",
+            tuple(sorted(locations, key=lambda pattern: (-len(pattern), pattern))),
+        )
+        for server, (schemes, locations) in sorted(by_server.items())
     )
 
 
 def _parted(address: str) -> tuple[str, str, str] | None:
-    """Scheme, server and pattern of an address.
+    """Split a URL into scheme, server and path pattern. Return None if it is invalid.
 
-    A pattern holds for all that begins so. An address that ends in a slash is taken for a folder with all
-    that is in it; any other for this one page: ``/works/1`` must not reserve ``/works/12``.
+    Patterns match by prefix. A URL that ends in a slash covers everything beneath it; any other covers only
+    that page, so that ``/works/1`` does not reserve ``/works/12``.
     """
     try:
         parts = urlsplit(address)
         host = (parts.hostname or "").encode("idna").decode("ascii")
         port = parts.port
-    except ValueError:  # also what IDNA refuses
+    except ValueError:  # Includes IDNA encoding errors.
         return None
     if parts.scheme not in {"http", "https"} or not _HOST.fullmatch(host):
         return None
     path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
-    # Both characters mean something in a pattern; others than ASCII are compared as they are sent.
+    # Escape the patterns' special characters. Non-ASCII characters are compared in their percent-encoded
+    # form.
     path = quote(path.replace("*", "%2A").replace("$", "%24"), safe=_ASCII)
     server = host if port in {None, 80, 443} else f"{host}:{port}"
     return parts.scheme, server, path if path.endswith("/") else f"{path}$"
 
 
 def rules(site: Site) -> list[dict[str, Any]]:
-    """The site's ``tdmrep.json``."""
+    """Build the site's ``tdmrep.json``."""
     policy = f"{site.origin}/{POLICY}"
-    return [{"location": one, "tdm-reservation": 1, "tdm-policy": policy} for one in site.locations]
+    return [{"location": location, "tdm-reservation": 1, "tdm-policy": policy} for location in site.locations]
 
 
 def policy(site: Site, holder: Holder) -> dict[str, Any]:
-    """The site's policy: mining is permitted to who has first obtained the holder's consent."""
+    """Build the site's policy, which permits mining only with the holder's prior consent."""
     assigner = {"uid": site.origin, "vcard:fn": holder.name}
     if holder.email:
         assigner["vcard:hasEmail"] = f"mailto:{holder.email}"
@@ -110,17 +114,17 @@ def policy(site: Site, holder: Holder) -> dict[str, Any]:
 
 
 def archive(addresses: Iterable[str], holder: Holder, language: str) -> bytes:
-    """A ZIP with a folder for each web server, and a text in *language* that says what to do with them."""
-    found = sites(addresses)
-    files = {"README.txt": _readme(found, language)}
-    for site in found:
+    """Build a ZIP archive with a folder per web server and instructions in *language*."""
+    servers = sites(addresses)
+    files = {"README.txt": _readme(servers, language)}
+    for site in servers:
         files[f"{site.folder}/{RULES}"] = _json(rules(site))
         files[f"{site.folder}/{POLICY}"] = _json(policy(site, holder))
     return zipped({name: text.encode() for name, text in files.items()})
 
 
 def zipped(files: Mapping[str, bytes]) -> bytes:
-    """The files as a ZIP that is the same for the same files."""
+    """Pack files into a reproducible ZIP archive."""
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as into:
         for name, data in files.items():
@@ -132,9 +136,9 @@ def _json(value: Any) -> str:
     return json.dumps(value, ensure_ascii=False, indent=2) + "\n"
 
 
-def _readme(found: Sequence[Site], language: str) -> str:
-    addresses = "\n".join(f"{one.origin}/{path}" for one in found for path in (RULES, POLICY))
-    first, where, *others = (one.render(language) for one in _EXPLAINED)
+def _readme(servers: Sequence[Site], language: str) -> str:
+    addresses = "\n".join(f"{site.origin}/{path}" for site in servers for path in (RULES, POLICY))
+    first, where, *others = (paragraph.render(language) for paragraph in _EXPLAINED)
     return "\n\n".join((first, where, addresses, *others)) + "\n"
 
 
