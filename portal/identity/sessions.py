@@ -1,6 +1,6 @@
-"""Signed-in browsers. A session's token is in its cookie, and new at each sign-in and each step-up.
+"""Server-side sessions. The token is in a cookie and is rotated at each sign-in and step-up.
 
-Limits after NIST SP 800-63B-4 §2.2.3 (AAL2: at most an hour of silence, a day in all), ours are narrower.
+The timeouts are stricter than those of NIST SP 800-63B-4 §2.2.3 (AAL2: one hour idle, 24 hours in total).
 """
 
 from __future__ import annotations
@@ -40,19 +40,19 @@ from portal.identity.people.service import current_person
 from portal.identity.people.user_agents import device
 
 IDLE: Final = timedelta(minutes=30)
-"""A session that is not used for this long is over."""
+"""A session expires after this much inactivity."""
 ABSOLUTE: Final = timedelta(hours=12)
-"""A session is over after this, however much it is used."""
+"""A session expires at this age, regardless of activity."""
 _TOUCH: Final = timedelta(minutes=1)
 _UNDER_WAY: Final = timedelta(minutes=1)
-"""How long after a change of the token a page may still be under way with the old one."""
+"""How long after a token rotation a request with the old token may still be in flight."""
 OTHERS: Final = "others"
-"""What the proof is about for ending all sessions but one."""
+"""Step-up binding for revoking all other sessions."""
 
 
 @dataclass(frozen=True)
 class SessionView:
-    """A live session, with its person. ``id`` lets nobody in. ``factors`` are those of the sign-in."""
+    """An active session and its person. ``id`` is not a credential. ``factors`` are those of the sign-in."""
 
     id: str
     person_id: str
@@ -71,18 +71,18 @@ class SessionView:
 
     @property
     def device(self) -> LazyMessage:
-        """The browser, in words that its owner recognises."""
+        """A user-friendly description of the browser."""
         return device(self.user_agent)
 
     @property
     def is_strong(self) -> bool:
-        """Whether it was begun with two factors."""
+        """Whether the session was authenticated with two factors."""
         return any(factor.kind in SECOND_FACTORS for factor in self.factors)
 
 
 @dataclass(frozen=True)
 class SessionGrant:
-    """A new session, or an old one with a new token: the token for the cookie, and whose it is."""
+    """A new or rotated session token for the cookie, with its session and person."""
 
     token: str
     session_id: str
@@ -91,19 +91,23 @@ class SessionGrant:
 
 
 def token_hash(token: str) -> str:
-    """How a token is kept: its SHA-256, so that the table lets nobody in. It has 256 random bits."""
+    """Return the SHA-256 under which a 256-bit token is stored, so that the table holds no credentials."""
     return sha256(token.encode()).hexdigest()
 
 
 def factors_json(factors: Sequence[Factor]) -> list[dict[str, Any]]:
-    """Factors as rows keep them."""
-    return [{"kind": one.kind.value, "at": one.at.isoformat(), "detail": dict(one.detail)} for one in factors]
+    """Serialize factors for a JSON column."""
+    return [
+        {"kind": factor.kind.value, "at": factor.at.isoformat(), "detail": dict(factor.detail)}
+        for factor in factors
+    ]
 
 
 def factors_of(stored: Sequence[Mapping[str, Any]]) -> tuple[Factor, ...]:
-    """What `factors_json` gave."""
+    """Deserialize the output of `factors_json`."""
     return tuple(
-        Factor(FactorKind(one["kind"]), datetime.fromisoformat(one["at"]), one["detail"]) for one in stored
+        Factor(FactorKind(entry["kind"]), datetime.fromisoformat(entry["at"]), entry["detail"])
+        for entry in stored
     )
 
 
@@ -115,7 +119,7 @@ def open_session(
     factors: Sequence[Factor],
     seat_id: str | None = None,
 ) -> SessionGrant:
-    """A new session for a person who has just given *factors*. The token is not kept."""
+    """Create a session for a person who has just authenticated with *factors*. The token is not stored."""
     person = session.get(Person, person_id)
     if person is None or person.disabled_at is not None:
         raise NotFound
@@ -133,26 +137,26 @@ def open_session(
     )
     session.add(row)
     session.flush()
-    own_act = replace(act, person_id=person_id)
-    if activity.is_new_place(session, own_act, person_id):
-        emails.new_place(session, own_act, person)
-    activity.note(session, own_act, person_id, EventKind.signed_in)
-    log.append(session, own_act, "identity:session:begun", row.id, {})
+    owner = replace(act, person_id=person_id)
+    if activity.is_new_place(session, owner, person_id):
+        emails.new_place(session, owner, person)
+    activity.note(session, owner, person_id, EventKind.signed_in)
+    log.append(session, owner, "identity:session:begun", row.id, {})
     return SessionGrant(token, row.id, person_id, person.language)
 
 
 def renew(session: Session, act: Actor, *, token: str, factors: Sequence[Factor] = ()) -> SessionGrant:
-    """Give a live session another token, and *factors* besides those it has; the old token is dead.
+    """Rotate an active session's token and add *factors* to it. The old token stops working.
 
-    The age of the session stays. Raises `NotFound` for a session that has ended.
+    The session's age is unchanged. Raises `NotFound` if the session has ended.
     """
     query = sa.select(SignInSession).where(is_live(*alive_with(token, act.at)))
     row = session.scalar(query.with_for_update(of=SignInSession).execution_options(populate_existing=True))
     if row is None:
         raise NotFound
-    kinds = {one.kind for one in factors}
-    kept = [one for one in factors_of(row.factors) if one.kind not in kinds]
-    row.factors = factors_json([*kept, *factors])
+    kinds = {factor.kind for factor in factors}
+    retained = [factor for factor in factors_of(row.factors) if factor.kind not in kinds]
+    row.factors = factors_json([*retained, *factors])
     return _with_another_token(session, act, row)
 
 
@@ -164,7 +168,7 @@ def _with_another_token(session: Session, act: Actor, row: SignInSession) -> Ses
 
 
 class TokenState(StrEnum):
-    """What a token that came in a cookie is worth."""
+    """The validity of a token from a cookie."""
 
     live = "live"
     superseded = "superseded"
@@ -172,11 +176,11 @@ class TokenState(StrEnum):
 
 
 def token_state(session: Session, act: Actor, *, token: str) -> TokenState:
-    """Whether a token opens a session, was just replaced by a newer one, or is worth nothing.
+    """Return whether a token is live, was recently superseded, or is dead.
 
-    One that was replaced opens nothing either; but whoever has it may be the same browser, in which a
-    page was under way while another tab got the newer token. So the answer to it leaves the cookie alone
-    (`portal.web.cookies`), where for a dead one it may be written anew.
+    A superseded token grants no access either. But it may come from a request that was in flight while
+    another tab received the new token, so the response must leave the cookie alone (`portal.web.cookies`).
+    For a dead token the cookie may be overwritten.
     """
     if _live(session, *alive_with(token, act.at)):
         return TokenState.live
@@ -191,12 +195,12 @@ def token_state(session: Session, act: Actor, *, token: str) -> TokenState:
 
 
 def alive_with(token: str, at: datetime) -> tuple[str, datetime, datetime]:
-    """The arguments of `is_live` for the session with this token at the time *at*."""
+    """Return the arguments of `build_active_session_filter` for this token at the time *at*."""
     return token_hash(token), at - IDLE, at - ABSOLUTE
 
 
 def is_live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.ColumnElement[bool]:
-    """That a session and its person may go on (for this room)."""
+    """Return the SQL condition for an active session of an enabled person. Private to this package."""
     return sa.and_(
         SignInSession.token_hash == hashed,
         SignInSession.revoked_at.is_(None),
@@ -208,24 +212,25 @@ def is_live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.Colu
 
 
 def sign_out(session: Session, act: Actor, *, token: str) -> None:
-    """End a session; silently if it has ended."""
+    """End a session. Idempotent."""
     revoke(session, act, SignInSession.token_hash == token_hash(token))
 
 
 @db.prepared
 def _live(hashed: str, seen_since: datetime, begun_since: datetime) -> sa.Executable:
-    """The columns of a live session, and those of its person that pages need."""
+    """Select an active session with the person's columns that pages need."""
     person = Person.name, Person.email, Person.language, Person.calendar, Person.timezone, Person.appearance
     return sa.select(SignInSession, *person).where(is_live(hashed, seen_since, begun_since))
 
 
 def load_session(session: Session, token: str, at: datetime, *, touch: bool = True) -> SessionView | None:
-    """The live session with this token at the time *at*, or None.
+    """Return the active session for this token at the time *at*, or None.
 
-    *touch* is False for what a page fetches by itself: a board left open is no sign of a person.
-    Call it in a reading transaction: at most once a minute it notes in a transaction of its own that
-    the session was used (a GET may change that much, DESIGN §3.9). Where that cannot be written down, the
-    session ends the sooner, and pages can be read all the same: on a full disk nothing else is left.
+    Pass ``touch=False`` for polling requests, which must not extend the idle timeout.
+
+    Call this in a read transaction. At most once a minute it records the session's activity in a separate
+    transaction, which invariant 9 allows for a GET. If that write fails, for example on a full disk, pages
+    remain readable and the session expires earlier.
     """
     row = db.first(_live(session, *alive_with(token, at)))
     if row is None:
@@ -258,7 +263,7 @@ def _session_view(row: SignInSession, person: Person) -> SessionView:
 
 
 def _touch(session: Session, act: Actor, *, session_id: str) -> None:
-    # In one statement, and never on a revoked session: two requests at once cannot undo a sign-out.
+    # A single UPDATE that skips revoked sessions, so that a concurrent request cannot undo a sign-out.
     session.execute(
         sa.update(SignInSession)
         .where(
@@ -271,7 +276,7 @@ def _touch(session: Session, act: Actor, *, session_id: str) -> None:
 
 
 def revoke(session: Session, act: Actor, *where: sa.ColumnElement[bool]) -> int:
-    """End the sessions that match (for this room); how many."""
+    """Revoke the matching sessions and return their count. Private to this package."""
     ended = session.scalars(
         sa.update(SignInSession)
         .where(SignInSession.revoked_at.is_(None), *where)
@@ -284,7 +289,7 @@ def revoke(session: Session, act: Actor, *where: sa.ColumnElement[bool]) -> int:
 
 
 def _alive(at: datetime) -> tuple[sa.ColumnElement[bool], ...]:
-    """What makes a row a session that is not over at *at*."""
+    """Return the SQL conditions for a session that is neither revoked nor expired at *at*."""
     return (
         SignInSession.revoked_at.is_(None),
         SignInSession.last_seen_at >= at - IDLE,
@@ -293,7 +298,7 @@ def _alive(at: datetime) -> tuple[sa.ColumnElement[bool], ...]:
 
 
 def list_sessions(session: Session, act: Actor) -> tuple[SessionView, ...]:
-    """One's own live sessions, newest first."""
+    """Return the actor's active sessions, newest first."""
     current_person(act)
     rows = session.scalars(
         sa.select(SignInSession)
@@ -305,7 +310,7 @@ def list_sessions(session: Session, act: Actor) -> tuple[SessionView, ...]:
 
 
 def revoke_session(session: Session, act: Actor, *, session_id: str) -> None:
-    """End one of one's own sessions. Raises `NotFound` for anybody else's."""
+    """Revoke one of the actor's sessions. Raises `NotFound` for another person's."""
     current_person(act)
     require_permission(act, Permission.session_end, about=step_up_binding(session_id))
     if not revoke(session, act, SignInSession.id == session_id, SignInSession.person_id == act.person_id):
@@ -313,7 +318,7 @@ def revoke_session(session: Session, act: Actor, *, session_id: str) -> None:
 
 
 def revoke_others(session: Session, act: Actor, *, but: str | None) -> int:
-    """End all of one's own sessions *but* one, which may be None; how many."""
+    """Revoke all of the actor's sessions except *but*, which may be None, and return their count."""
     person_id = current_person(act)
     require_permission(act, Permission.session_end, about=step_up_binding(OTHERS))
     ended = revoke(session, act, SignInSession.person_id == person_id, SignInSession.id != (but or ""))
@@ -323,7 +328,7 @@ def revoke_others(session: Session, act: Actor, *, but: str | None) -> int:
 
 
 def revoke_all_of(session: Session, act: Actor, *, person_id: str) -> int:
-    """End all sessions of somebody; how many. For other rooms, which have checked that the act may."""
+    """Revoke all of a person's sessions and return their count. The caller must check permissions."""
     ended = revoke(session, act, SignInSession.person_id == person_id)
     if ended:
         activity.note(session, act, person_id, EventKind.sessions_ended)
@@ -331,7 +336,7 @@ def revoke_all_of(session: Session, act: Actor, *, person_id: str) -> int:
 
 
 def count_sessions(session: Session, act: Actor, *, person_id: str) -> int:
-    """How many live sessions somebody has. For other rooms, which have checked that the act may know."""
+    """Count a person's active sessions. The caller must check permissions."""
     query = sa.select(sa.func.count()).select_from(SignInSession).where(*_alive(act.at))
     return session.scalar(query.where(SignInSession.person_id == person_id)) or 0
 
@@ -339,9 +344,10 @@ def count_sessions(session: Session, act: Actor, *, person_id: str) -> int:
 def revoke_sessions_of_seat(
     session: Session, act: Actor, *, seat_id: str, person_id: str | None = None
 ) -> int:
-    """End the sessions that act from a seat (it has ended, or its roles have changed); how many.
+    """Revoke the sessions that use a seat, after it ends or its roles change, and return their count.
 
-    With *person_id*, its holder's, those too for which no seat was chosen yet: they act from the only one.
+    Given the holder's *person_id*, also revoke their sessions with no selected seat, which use their only
+    seat implicitly.
     """
     chosen = SignInSession.seat_id == seat_id
     unchosen = sa.and_(SignInSession.person_id == person_id, SignInSession.seat_id.is_(None))
@@ -349,7 +355,7 @@ def revoke_sessions_of_seat(
 
 
 def set_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> SessionGrant:
-    """Let one's session act from *seat_id*, under another token; `portal.members` checked whose it is."""
+    """Switch the actor's session to *seat_id* and rotate its token. `portal.members` checks ownership."""
     row = db.lock(session, SignInSession, session_id)
     if row.person_id != act.person_id or row.revoked_at is not None:
         raise NotFound
@@ -358,9 +364,9 @@ def set_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> 
 
 
 def sweep(session: Session, act: Actor, *, kept: timedelta) -> int:
-    """Forget sessions that ended longer ago than they are *kept*, with their proofs; how many."""
-    past = act.at - kept
-    gone = sa.delete(SignInSession).where(
-        sa.or_(SignInSession.revoked_at < past, SignInSession.last_seen_at < past - IDLE)
+    """Delete sessions that ended more than *kept* ago, with their step-up proofs, and return their count."""
+    cutoff = act.at - kept
+    delete_ended = sa.delete(SignInSession).where(
+        sa.or_(SignInSession.revoked_at < cutoff, SignInSession.last_seen_at < cutoff - IDLE)
     )
-    return len(session.scalars(gone.returning(SignInSession.id)).all())
+    return len(session.scalars(delete_ended.returning(SignInSession.id)).all())
